@@ -75,7 +75,7 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 		e.Folder = command.Flag("dir").Value.String()
 		e.ForTarget = forTarget(command)
 
-		// The flag --dir has set the kubeconfig to the one in the state of up.
+		// With --dir, --kubeconfig points into up's state directory, which also holds the snapshots.
 		if e.Folder != "" {
 			e.DefaultDirectory = filepath.Join(filepath.Dir(command.Flag("kubeconfig").Value.String()), local.SnapshotDirectory)
 		}
@@ -89,7 +89,7 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 			e.Flags = targetFlags(command)
 		}
 
-		return run(e, ctx, strings.Join(args, ""))
+		return run(e, ctx, strings.Join(args, "")) // There is at most one argument.
 	}
 
 	return command

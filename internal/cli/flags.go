@@ -112,7 +112,7 @@ func targetFlags(command *cobra.Command) []string {
 	return givenFlags(command, "kubeconfig", "context", "namespace", "cluster")
 }
 
-// forTarget returns a function that makes the commands in a message reach the command's Cluster.
+// forTarget returns a function that adds flags to the commands in a message, so that they reach the same Cluster.
 func forTarget(command *cobra.Command) func(message string) string {
 	return func(message string) string {
 		message = prose.WithFlags(message, targetFlags(command)...)
@@ -120,7 +120,7 @@ func forTarget(command *cobra.Command) func(message string) string {
 			return message
 		}
 
-		// The flag --dir has set the kubeconfig to the one in the state of up.
+		// With --dir, --kubeconfig points into up's state directory, which also holds the cluster's credentials.
 		state := filepath.Dir(command.Flag("kubeconfig").Value.String())
 
 		return prose.WithCredentials(message, filepath.Join(state, local.TalosconfigFile), filepath.Join(state, local.KubeconfigFile))

@@ -129,7 +129,7 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 			r.run = r.cancel
 		}
 
-		return o.Run(command.Context(), r.run, append(args, "")[0])
+		return o.Run(command.Context(), r.run, strings.Join(args, "")) // There is at most one argument.
 	}
 
 	return command

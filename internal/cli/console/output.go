@@ -44,7 +44,7 @@ func (f Format) Write(out io.Writer, result any, text string) error {
 	return f.WriteExactly(out, result, prose.Printable(text))
 }
 
-// WriteExactly is Write for a text that is data, such as a machine config.
+// WriteExactly is like Write, but does not escape the text. It is for data, such as a machine config.
 func (f Format) WriteExactly(out io.Writer, result any, text string) (err error) {
 	data := []byte(text)
 

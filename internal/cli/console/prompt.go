@@ -42,7 +42,7 @@ func (p Prompt) Offer(ctx context.Context, question string) bool {
 		return false
 	}
 
-	// What was typed before the question was meant for another one.
+	// Discard type-ahead, which was not meant as the answer to this question.
 	if terminal, isFile := p.In.(*os.File); !isFile || discardInput(terminal.Fd()) != nil {
 		return false
 	}
@@ -54,7 +54,7 @@ func (p Prompt) Offer(ctx context.Context, question string) bool {
 	answers := make(chan string, 1)
 
 	go func() {
-		line, _ := bufio.NewReader(p.In).ReadString('\n') // An error leaves no yes.
+		line, _ := bufio.NewReader(p.In).ReadString('\n') // A failed read gives a partial or empty answer.
 		answers <- strings.ToLower(strings.TrimSpace(line))
 	}()
 

@@ -73,7 +73,7 @@ func applyDocument(config machineryconfig.Provider, document *yaml.Node) (machin
 	return configpatcher.StrategicMerge(config, configpatcher.NewStrategicMergePatch(patch))
 }
 
-// loadAsTalos replaces the errors of Talos' decoder, which quote the input.
+// loadAsTalos decodes a patch with Talos' loader. It replaces that loader's errors, which quote the input.
 func loadAsTalos(data []byte) (machineryconfig.Provider, error) {
 	provider, err := configloader.NewFromBytes(data, configloader.WithAllowPatchDelete(), configloader.WithNoValidation())
 	if err == nil {

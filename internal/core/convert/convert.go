@@ -180,7 +180,7 @@ func (c *converter) parse(documents []Document) []*source {
 		c.out.Comments = c.out.Comments || s.comments || document.Commented
 
 		switch found := resourcesOf(s); {
-		case !s.done && s.root == nil:
+		case !s.done && s.root == nil: // an empty document
 		case len(found) > 0:
 			resources = append(resources, found...)
 		case s.lacksSeparator():
@@ -200,7 +200,7 @@ func (c *converter) parse(documents []Document) []*source {
 	return slices.Concat(before, c.unwrap(resources), after)
 }
 
-// limitSize marks a parsed document as done if it exceeds the limits of a patch.
+// limitSize returns s. If s exceeds the size limits of a patch, it records an error and sets done, so s is skipped.
 func (c *converter) limitSize(s *source) *source {
 	s.done = s.done || !c.checkLimits(s)
 
@@ -210,7 +210,7 @@ func (c *converter) limitSize(s *source) *source {
 func (c *converter) add(s *source) {
 	c.sources = append(c.sources, s)
 
-	// A node that runs the text of a placeholder must keep it.
+	// In a running config, text that looks like a $(placeholder) is literal.
 	if !s.done && !c.options.Running {
 		s.done = !s.findValues()
 	}

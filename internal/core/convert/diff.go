@@ -113,13 +113,13 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 	return needed
 }
 
-// remove deletes a base value that the config does not have. Secrets stay, and so do the images of running components,
-// which follow the Machine's version.
+// remove records the deletion of a base value that the config lacks. It never deletes secrets, or the image of an
+// enabled component, which follows the Machine's version. A map that has those is deleted field by field.
 func (d *differ) remove(at, value *yaml.Node, tokens []string) {
-	runs := scalarField(at, "disabled") != "true" && scalarField(at, "enabled") != "false"
+	enabled := scalarField(at, "disabled") != "true" && scalarField(at, "enabled") != "false"
 
 	for _, pointer := range pointersIn(value) {
-		if pointer = merge.JoinPointer(tokens) + pointer; rules.Protected(d.id, pointer) != nil || (runs && path.Base(pointer) == "image") {
+		if pointer = merge.JoinPointer(tokens) + pointer; rules.Protected(d.id, pointer) != nil || (enabled && path.Base(pointer) == "image") {
 			if value.Kind == yaml.MappingNode {
 				d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
 			}

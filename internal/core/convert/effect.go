@@ -33,7 +33,7 @@ func Difference(base, patched machineryconfig.Provider, options Options) (*Resul
 	}
 
 	for _, s := range file {
-		// The patches were applied with their braces, and were not secret.
+		// The original patches were plain text and reached Talos with any braces, so neither rule applies to them.
 		s.policy.Allowed = slices.Concat(options.Allow, []rules.ID{rules.TemplateSyntax, rules.PossibleSecret})
 		c.add(s)
 	}
@@ -167,7 +167,7 @@ func (c *converter) effectOf(sources []*source, place Place) ([]*source, error) 
 	return c.difference(base, patched, place)
 }
 
-// checkBeforeApplying reports the errors of a document at their own lines, which its effect no longer has.
+// checkBeforeApplying validates a copy of a document, while its line numbers are known, and reports whether it passes.
 func (s *source) checkBeforeApplying() bool {
 	root := s.root
 	s.root = yamlsyntax.Clone(root)

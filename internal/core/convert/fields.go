@@ -141,7 +141,7 @@ func dereference(t reflect.Type) reflect.Type {
 	return t
 }
 
-// explainReference describes an invalid reference in terms of the field that the user wrote, not the key it moved to.
+// explainReference describes an invalid reference in terms of the field that the user wrote, not its generated key.
 func explainReference(fault machineconfigv1alpha1.ReferenceFault) string {
 	if fault.Err == nil {
 		return "cannot come from a Secret: " + fault.Message

@@ -33,7 +33,7 @@ func describeDeniedKind(kind string) string {
 
 // describeForeign describes input that is not a Talos document. It returns "" if the input may be one.
 func describeForeign(root *yaml.Node) string {
-	switch root.Kind { //nolint:exhaustive // aliases are gone
+	switch root.Kind { //nolint:exhaustive // Aliases have been expanded.
 	case yaml.SequenceNode:
 		return describeForeignList(root)
 	case yaml.ScalarNode:
@@ -75,8 +75,8 @@ func describeForeignObject(root *yaml.Node, kind, apiVersion string) string {
 	}
 }
 
-// isManifest recognizes a Kubernetes object by its metadata. It excludes Talos kinds, because RAIDArrayConfig also has
-// that field.
+// isManifest reports whether a document is a Kubernetes object: it has metadata, and is no Talos kind. Talos'
+// RAIDArrayConfig has that field too.
 func isManifest(root *yaml.Node, kind string) bool {
 	return kind != "" && has(root, "metadata") && !slices.Contains(version.Kinds(), kind)
 }
@@ -110,8 +110,8 @@ func describeForeignFile(root *yaml.Node) string {
 // wrappers are the fields of other providers and tools in which patches are wrapped.
 var wrappers = []string{"strategicPatches", "configPatches", "patches"}
 
-// describeWrapper describes a wrapped list of strings or JSON patches, or returns "". A wrapped list of documents is
-// reported with the missing kind error instead.
+// describeWrapper returns a message if a list of strings or JSON patches is under another tool's key, or "". A list of
+// Talos documents under such a key gets its advice from hint instead.
 func describeWrapper(root *yaml.Node) string {
 	for _, key := range wrappers {
 		_, list := yamlsyntax.Child(root, key)

@@ -71,7 +71,7 @@ func (s *source) secretValues() map[string]*yaml.Node {
 	return values
 }
 
-// replacePlaceholders makes the secrets of a complete config equal those of placeholderBundle if one is a placeholder.
+// replacePlaceholders replaces all secrets of a complete config with those of placeholderBundle, if any is redacted.
 func (c *converter) replacePlaceholders(file []*source) {
 	parsed := slices.DeleteFunc(slices.Clone(file), func(s *source) bool { return s.done })
 
@@ -113,7 +113,7 @@ func firstPlaceholder(file []*source) (Place, bool) {
 	return Place{}, false
 }
 
-// removeLegacySecrets keeps additional CAs, which no bundle has and which must therefore be reported.
+// removeLegacySecrets removes the bundle's secrets from a legacy document. acceptedCAs stay, so that they are reported.
 func (s *source) removeLegacySecrets() {
 	for _, field := range machineconfigv1alpha1.OwnedFields() {
 		if field.Owner == machineconfigv1alpha1.OwnerSecretsBundle && !strings.HasSuffix(field.Pointer, "/acceptedCAs") {

@@ -75,7 +75,7 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 	w.forget(pointer)
 
 	if len(w.plain) == credentialsBefore {
-		out[name] = w.publish(string(data), pointer)
+		out[name] = w.putInConfigMap(string(data), pointer)
 	} else if moved, ok := w.put(string(data), node.Line, pointer); ok {
 		out[name] = map[string]any{"secretKeyRef": moved}
 	}
@@ -167,7 +167,7 @@ func (w *walker) move(node *yaml.Node, reference reflect.StructField, pointer st
 	}
 
 	if w.isPublic(pointer) {
-		return w.publish(text, pointer), true
+		return w.putInConfigMap(text, pointer), true
 	}
 
 	moved, ok := w.put(text, node.Line, pointer)
@@ -194,8 +194,8 @@ func (w *walker) putCredential(text string, node *yaml.Node, pointer string) (an
 	return w.put(text, node.Line, pointer)
 }
 
-// publish puts a text into the ConfigMap, and returns the source that refers to it.
-func (w *walker) publish(text, pointer string) any {
+// putInConfigMap puts a text into the ConfigMap, and returns the source that refers to it.
+func (w *walker) putInConfigMap(text, pointer string) any {
 	key := store(w.secret.public, w.s.id, pointer, text)
 
 	return map[string]any{"configMapKeyRef": map[string]any{"name": w.secret.name, "key": key}}
@@ -231,7 +231,7 @@ func talosJSON(converted *machineconfigv1alpha1.Document, secret *valueStore) ([
 	})
 }
 
-// leaves returns a document's values by pointer, without the differences in spelling that conversion may introduce.
+// leaves returns a document's values by pointer, normalized so that a document and its conversion compare equal.
 // Entries of reordered lists are keyed by variable name.
 func (w *walker) leaves(document config.Document) map[string]string {
 	out := map[string]string{}

@@ -133,7 +133,7 @@ func nodesOf(resources []resource) []string {
 	return sets.List(sets.New(xslices.Map(resources, func(r resource) string { return r.node })...))
 }
 
-// activeResources omits the other resources of each node with an active config. It warns about a differing saved one.
+// activeResources keeps only the active config of each node that has one. It warns if the saved config differs.
 func (c *converter) activeResources(resources []resource) []resource {
 	var kept []resource
 

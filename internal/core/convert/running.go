@@ -59,8 +59,8 @@ func (s *source) normalizeLegacy(running, base machineryconfig.Provider) {
 	}
 }
 
-// prepareLegacyFallback prepares the legacy sections that stand in for documents of the base config. Rendering fills in
-// their images and networks, which then follow the Machine and the Cluster.
+// prepareLegacyFallback adapts a running config that has legacy sections where the base config has separate documents.
+// It drops the images that rendering derives from the Machine, and pins the defaults that rendering would change.
 //
 //nolint:staticcheck // It reads the legacy fields.
 func (s *source) prepareLegacyFallback(running, base machineryconfig.Provider) {
@@ -127,7 +127,7 @@ const maxInline = 2 << 10
 var errSuspect = errors.New("appears to be a credential, and cannot move to a Secret: to write it to the manifests as it is, pass --allow " +
 	string(rules.PossibleSecret))
 
-// findSuspects marks what may be a credential, so that it moves to the Secret.
+// findSuspects marks the values that may be credentials, so that they move to the Secret.
 func (w *walker) findSuspects() {
 	w.suspects = map[string]bool{}
 
@@ -140,7 +140,7 @@ func (w *walker) findSuspects() {
 	}
 }
 
-// reportSuspects keeps the suspects in fields without references out of Git.
+// reportSuspects records an error for each possible credential that could not move to the Secret, unless allowed.
 func (w *walker) reportSuspects() {
 	if slices.Contains(w.s.policy.Allowed, rules.PossibleSecret) {
 		return

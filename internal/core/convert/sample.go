@@ -36,8 +36,8 @@ var sampleFormats = map[reflect.Type]string{
 // firstNumber is valid as a port, an MTU and a VLAN ID, and is the default of no field.
 const firstNumber = 3301
 
-// Sample returns a value that Talos can decode in place of a text that is substituted later, or nil if the field needs
-// or has none. Except for booleans, the samples of different serial numbers differ.
+// Sample returns a value of a field's type that Talos can decode in place of text, which is a variable. It returns nil
+// if the field needs or has no such value. Different serials give different samples, except for booleans.
 func Sample(kind string, tokens []string, text string, serial int) any {
 	return sampleOf(typeAt(documentType(kind), tokens), text, serial)
 }

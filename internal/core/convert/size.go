@@ -57,7 +57,7 @@ func (c *converter) countValues(s *source, node *yaml.Node, pointer string) bool
 	return true
 }
 
-// checkLargest reports the largest value if splitting the input into several patches would not make it fit.
+// checkLargest fails if one value or the whole input is too large, which splitting cannot fix. It names the largest.
 func (r *Result) checkLargest() error {
 	var (
 		total, largest int

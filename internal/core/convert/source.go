@@ -302,7 +302,7 @@ func (s *source) reportPlaceholders(node *yaml.Node, pointer string) {
 	}
 }
 
-// isTemplate checks only single-line values. Multi-line values are files or manifests, where braces may be intentional.
+// isTemplate reports whether a one-line value has {{ and }}. In a file or a manifest, braces may be intentional.
 func isTemplate(text string) bool {
 	_, rest, ok := strings.Cut(text, "{{")
 

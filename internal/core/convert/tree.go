@@ -110,17 +110,14 @@ func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 			key = key.Alias
 		}
 
-		switch {
-		case key.Kind == yaml.MappingNode && key.Style&yaml.FlowStyle != 0:
-			e.line = key.Line
+		e.line = key.Line
 
+		switch {
+		case key.Kind == yaml.MappingNode && key.Style&yaml.FlowStyle != 0: // YAML reads {{ x }} as a map with a map as its key.
 			return errBraces
 		case key.Kind != yaml.ScalarNode:
-			e.line = key.Line
-
 			return errKey
 		case node.Style&yaml.FlowStyle != 0 && isBareKey(key, value):
-			e.line = key.Line
 
 			return errBareKey
 		case key.ShortTag() == "!!merge":

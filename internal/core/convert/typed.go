@@ -25,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// newWalker finds the credentials of a document.
+// newWalker returns a walker for a document, and marks the values in it that are or may be credentials.
 func newWalker(s *source, secret *valueStore) *walker {
 	w := &walker{s: s, secret: secret, plain: rules.PlainSecrets(s.document), canonical: map[string]string{}, named: map[string]bool{}}
 	for _, pointer := range rules.NamedSecrets(s.document) {
@@ -53,7 +53,7 @@ func (s *source) toAPIDocument(secret *valueStore) (machineconfigv1alpha1.Docume
 	var converted machineconfigv1alpha1.Document
 
 	member, ok := reflect.TypeFor[machineconfigv1alpha1.Document]().FieldByName(s.id.Kind)
-	if !ok || s.id.Kind == "Kind" {
+	if !ok || s.id.Kind == "Kind" { // Kind is the one field of Document that is not a document.
 		s.addError("", 0, "documents of this kind are not supported in a TalosConfigPatch")
 
 		return converted, false
@@ -167,7 +167,7 @@ func (w *walker) value(node *yaml.Node, t reflect.Type, pointer string) any {
 	case reflect.Map:
 		return w.entries(node, t, pointer)
 	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 {
+		if t.Elem().Kind() == reflect.Uint8 { // base64, which may have line breaks
 			return strings.Join(strings.Fields(node.Value), "")
 		}
 
@@ -223,7 +223,7 @@ func (w *walker) text(node *yaml.Node, t reflect.Type, pointer string) any {
 		return strings.ReplaceAll(strings.ToUpper(node.Value), "I", "i")
 	}
 
-	if known := w.canonical[pointer]; t.PkgPath() != "" && strings.EqualFold(known, node.Value) {
+	if known := w.canonical[pointer]; t.PkgPath() != "" && strings.EqualFold(known, node.Value) { // A named type is an enum.
 		return known
 	}
 
@@ -322,7 +322,7 @@ func (w *walker) items(node *yaml.Node, t reflect.Type, pointer string) any {
 
 // freeForm decodes an untyped YAML value, keeping timestamps as literal strings.
 func freeForm(node *yaml.Node) any {
-	switch node.Kind { //nolint:exhaustive // aliases are gone
+	switch node.Kind { //nolint:exhaustive // Aliases have been expanded.
 	case yaml.MappingNode:
 		out := map[string]any{}
 		for pair := range slices.Chunk(node.Content, 2) {

@@ -42,7 +42,7 @@ type Whole struct {
 	Bundle *corev1.Secret
 }
 
-// isWholeConfig reports whether s is the legacy document of a complete config, which has secrets that patches lack.
+// isWholeConfig reports whether s is the legacy document of a complete config, which unlike a patch has the secrets.
 func (s *source) isWholeConfig() bool {
 	if s.done || s.id.Kind != merge.LegacyKind || describeForeign(s.root) != "" {
 		return false
@@ -53,8 +53,8 @@ func (s *source) isWholeConfig() bool {
 	return machine != nil && has(machine, "type", "token", "ca") && yamlsyntax.Find(s.root, "/cluster/token") != nil
 }
 
-// reduceWholeConfig reduces a complete machine config to its differences from Ichor's base config. The base is
-// generated with the file's own secrets, so that one that the bundle cannot reproduce remains and is reported.
+// reduceWholeConfig reduces a complete machine config, if there is one, to its differences from Ichor's base config.
+// The base uses the file's own secrets, so a secret that no bundle can reproduce remains, and is reported.
 func (c *converter) reduceWholeConfig(sources []*source) {
 	index := slices.IndexFunc(sources, (*source).isWholeConfig)
 	if index < 0 {
@@ -70,7 +70,7 @@ func (c *converter) reduceWholeConfig(sources []*source) {
 	} else {
 		c.replacePlaceholders(file)
 
-		// Only documents after the file can conflict with its deletions; see checkOrder.
+		// checkOrder must compare the deletions only with later files, so pass the 1-based position after this one.
 		if c.reduceFile(legacy, file, slices.Index(sources, file[len(file)-1])+2) {
 			return
 		}
@@ -82,7 +82,7 @@ func (c *converter) reduceWholeConfig(sources []*source) {
 	}
 }
 
-// reduceFile reports whether it succeeded, and records the errors otherwise.
+// reduceFile decodes a complete config and calls reduce. If that fails, it records the errors and returns false.
 func (c *converter) reduceFile(legacy *source, file []*source, order int) bool {
 	documents, valid := decodeAll(file)
 	if !valid {
@@ -190,7 +190,7 @@ func (c *converter) subtract(base, provider machineryconfig.Provider, legacy *so
 		d := differ{document: document, id: merge.IDOf(document), place: legacy.place, extracted: c.out.Whole != nil}
 
 		switch i := slices.IndexFunc(file, func(s *source) bool { return s.id == d.id }); {
-		case c.options.Running && rules.Protected(d.id, "") != nil:
+		case c.options.Running && rules.Protected(d.id, "") != nil: // adopt keeps the cluster's identity separately
 		case i >= 0:
 			if err := d.reduce(file[i]); err != nil {
 				return err
@@ -219,7 +219,7 @@ func (c *converter) addRemovals(d *differ, provider machineryconfig.Provider, or
 	}
 }
 
-// locate moves an error in the Cluster that the base config is generated from to the input that sets the value.
+// locate gives an error about a field of the generated Cluster the place in the input that sets this field.
 func (c *converter) locate(err error) error {
 	failed, ok := errors.AsType[*machineconfig.Error](err)
 	if !ok {
@@ -305,7 +305,7 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	return bundle, err
 }
 
-// extractEncryptionKey completes a bundle, because machinery skips a KubeEtcdEncryptionConfig without secretbox first.
+// extractEncryptionKey copies etcd's encryption keys into a bundle. Machinery does so only if secretbox comes first.
 func extractEncryptionKey(bundle *secrets.Bundle, provider machineryconfig.Provider) {
 	document, found := merge.Find[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
 	if !found || bundle.Secrets.SecretboxEncryptionSecret != "" {

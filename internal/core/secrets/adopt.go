@@ -47,8 +47,8 @@ func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle,
 
 	for _, object := range supplied {
 		if pair := pairOf(&adopted, cluster, object.Name); pair != nil {
-			own, err := suppliedAuthority(object, bundle.Clock)
-			*pair = own
+			authority, err := suppliedAuthority(object, bundle.Clock)
+			*pair = authority
 
 			errs = append(errs, err)
 		} else if object.Name == cluster+serviceAccountSuffix {
@@ -173,11 +173,11 @@ func suppliedKey(object *corev1.Secret) ([]byte, error) {
 	return data, nil
 }
 
-// compareAuthority compares the certificates, and the keys if the Secret has one.
-func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndKey) error {
+// compareAuthority fails unless a Secret has the bundle's CA certificate and, if it has a key, the matching key.
+func compareAuthority(object *corev1.Secret, inBundle *x509.PEMEncodedCertificateAndKey) error {
 	mismatch := &MismatchError{Secret: object.Name, Key: corev1.TLSCertKey, What: "the certificate authority"}
 
-	if own == nil {
+	if inBundle == nil {
 		return mismatch
 	}
 
@@ -186,7 +186,7 @@ func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndK
 		return fmt.Errorf("secret %s: key %q %w", object.Name, corev1.TLSCertKey, err)
 	}
 
-	ours, err := parseCertificate(own.Crt)
+	ours, err := parseCertificate(inBundle.Crt)
 	if err != nil {
 		return fmt.Errorf("secrets bundle: certificate of secret %s %w", object.Name, err)
 	}
@@ -212,7 +212,7 @@ func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndK
 	return nil
 }
 
-func compareKey(object *corev1.Secret, own *x509.PEMEncodedKey) error {
+func compareKey(object *corev1.Secret, inBundle *x509.PEMEncodedKey) error {
 	data, err := suppliedKey(object)
 	if err != nil {
 		return err
@@ -220,8 +220,8 @@ func compareKey(object *corev1.Secret, own *x509.PEMEncodedKey) error {
 
 	theirs, _ := parseKey(data) // suppliedKey has parsed it.
 
-	if own != nil {
-		if ours, err := parseKey(own.Key); err == nil && samePublicKey(ours.Public(), theirs.Public()) {
+	if inBundle != nil {
+		if ours, err := parseKey(inBundle.Key); err == nil && samePublicKey(ours.Public(), theirs.Public()) {
 			return nil
 		}
 	}

@@ -150,14 +150,14 @@ func CARotationOf(object *corev1.Secret) (CARotation, error) {
 	}
 
 	// The decoder's error may quote the key.
-	if json.Unmarshal(data, &rotation) != nil || !rotation.complete() {
+	if json.Unmarshal(data, &rotation) != nil || !rotation.valid() {
 		return CARotation{}, fmt.Errorf("secret %s: key %q is not the state of a CA rotation: restore it from a backup", object.Name, CARotationKey)
 	}
 
 	return rotation, nil
 }
 
-func (r CARotation) complete() bool {
+func (r CARotation) valid() bool {
 	if !slices.Contains(RotatableCAs(), r.CA) {
 		return false
 	}
@@ -225,7 +225,7 @@ func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1
 	return next, err
 }
 
-// start generates the new CA. It is backdated, because a node with a slow clock would reject it.
+// start begins a rotation with a new CA. That is backdated, because a node with a slow clock would reject it.
 func (r *CARotation) start(step CAStep, now time.Time) (err error) {
 	var ca *x509.CertificateAuthority
 
@@ -252,7 +252,7 @@ func (r *CARotation) start(step CAStep, now time.Time) (err error) {
 	return nil
 }
 
-// swap puts the new CA into a bundle that has passed Check. The key of the old one is discarded.
+// swap makes the new CA the bundle's issuing one, and keeps only the old certificate. The bundle must pass Check.
 func (r *CARotation) swap(bundle *Bundle) {
 	issuing := r.CA.in(bundle)
 	old := (*issuing).Crt
@@ -268,7 +268,7 @@ func (r *CARotation) swap(bundle *Bundle) {
 	}
 }
 
-// CheckSameBundle extends the function of that name: it also accepts a supplied bundle with CAs since rotated.
+// CheckSameBundle is like the package's CheckSameBundle, but accepts supplied CAs that a rotation has since replaced.
 func (r CARotation) CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error {
 	if supplied.Certs == nil {
 		return CheckSameBundle(bundle, secretName, supplied)
@@ -291,7 +291,7 @@ func (r CARotation) HasReplaced(fingerprints []string) bool {
 	return slices.ContainsFunc(fingerprints, func(each string) bool { return slices.Contains(r.Replaced, each) })
 }
 
-// Fingerprints identifies the certificates in PEM data. It skips anything else.
+// Fingerprints returns the SHA-256 of each certificate in PEM data. It skips anything else.
 func Fingerprints(data []byte) []string { return xslices.Map(parseCertificates(data), fingerprint) }
 
 // IssuerOf returns the fingerprint of the CA among cas that signed a certificate, or "". Both arguments are PEM data.

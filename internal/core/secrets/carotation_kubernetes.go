@@ -32,9 +32,9 @@ const (
 // StateKeyName is the name of the Secret in the secrets file of a cluster that up manages.
 func StateKeyName(cluster string) string { return cluster + "-state-key" }
 
-// NextKubernetesCA returns the CA with which an earlier release has replaced the one with a PEM certificate, in a
-// cluster that up manages. Its private key derives from the state key and the old public key. It only keeps the secrets
-// files of such clusters working: a rotation now generates a random key, which the old file does not reveal.
+// NextKubernetesCA derives a successor to the CA certificate current from its public key and up's state key. Earlier
+// releases rotated to that CA, so it keeps the secrets files of those clusters working. A rotation now generates a
+// random key, which the old file does not reveal.
 func NextKubernetesCA(current, stateKey []byte, now time.Time) (*x509.CertificateAuthority, error) {
 	random, err := machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
 	if err != nil {
@@ -99,7 +99,7 @@ func (r CARotation) Outdates(cluster string, object *corev1.Secret) bool {
 	return len(r.FormerKubernetesCAs) > 0 && object.Name == cluster+kubernetesCASuffix && r.HasReplaced(Fingerprints(object.Data[corev1.TLSCertKey]))
 }
 
-// CheckSupplied is like the function of that name, and also accepts a Secret that has yet to follow a rotation.
+// CheckSupplied is like the package's CheckSupplied, but accepts a CA Secret that a rotation has not updated yet.
 func (r CARotation) CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
 	current := slices.DeleteFunc(slices.Clone(supplied), func(object *corev1.Secret) bool { return r.Outdates(cluster, object) })
 

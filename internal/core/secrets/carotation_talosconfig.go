@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ReviewTalosconfig extends the function of that name: it also renews a talosconfig that lacks the current phase's CAs.
+// ReviewTalosconfig is like the package's function, but also renews a talosconfig that trusts the wrong set of CAs.
 func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
 	review := ReviewTalosconfig(object, cluster, bundle, now)
 	if review.Renew || review.Foreign || !r.Started() {
@@ -30,7 +30,7 @@ func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bun
 	return review
 }
 
-// Trusting adds the accepted CA to a newly issued talosconfig.
+// Trusting returns the talosconfig with the second Talos CA of a running rotation added to the CAs that it trusts.
 func (r CARotation) Trusting(talosconfig []byte, cluster string) ([]byte, error) {
 	if len(r.AcceptedFor(TalosCA)) == 0 {
 		return talosconfig, nil

@@ -29,7 +29,7 @@ func Check(bundle *Bundle, contract version.Contract) error {
 		return errors.New("secrets bundle: the config contract must be known")
 	}
 
-	errs := append(missing(bundle), certificates(bundle)...)
+	errs := append(checkTokensAndKeys(bundle), checkCertificates(bundle)...)
 	for i, err := range errs {
 		errs[i] = fmt.Errorf("secrets bundle: %w", err)
 	}
@@ -37,7 +37,7 @@ func Check(bundle *Bundle, contract version.Contract) error {
 	return errors.Join(errs...)
 }
 
-func missing(bundle *Bundle) []error {
+func checkTokensAndKeys(bundle *Bundle) []error {
 	var errs []error
 
 	require := func(name string, present bool) {
@@ -62,7 +62,7 @@ func missing(bundle *Bundle) []error {
 	return errs
 }
 
-func certificates(bundle *Bundle) []error {
+func checkCertificates(bundle *Bundle) []error {
 	certs := bundle.Certs
 	if certs == nil {
 		return []error{errors.New("certs is missing")}

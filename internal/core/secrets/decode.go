@@ -45,7 +45,7 @@ var (
 )
 
 // Decode parses a bundle in the YAML format of `talosctl gen secrets` and the existing providers. clock dates
-// certificates issued from it. Unknown fields are rejected, so that none is lost. Errors name the field and line, never
+// checkCertificates issued from it. Unknown fields are rejected, so that none is lost. Errors name the field and line, never
 // the value. Use Check to verify completeness.
 func Decode(data []byte, clock Clock) (bundle *Bundle, err error) {
 	// The parser has panicked on malformed input before, and its message may quote the input.

@@ -112,7 +112,7 @@ func cutAnySuffix(name string, suffixes []string) (string, bool) {
 	return "", false
 }
 
-// MachineOf names any provider's bootstrap config whose data the Secret holds, as "TalosConfig w-1", or returns "".
+// MachineOf names the bootstrap config, such as "TalosConfig w-1", whose data the Secret holds, or returns "".
 func MachineOf(object *corev1.Secret) string {
 	controller := metav1.GetControllerOf(object)
 	if controller == nil || controller.Name != object.Name || !strings.HasPrefix(controller.APIVersion, "bootstrap.") {

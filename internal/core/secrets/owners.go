@@ -25,12 +25,12 @@ func LastingNames(cluster string) []string {
 	return []string{BundleName(cluster), TalosconfigName(cluster)}
 }
 
-// IsKept reports whether a Secret stays until the user deletes it.
+// IsKept reports whether a Secret is marked to outlive its Cluster, until the user deletes it. See Keep.
 func IsKept(secret *corev1.Secret) bool {
 	return metav1.HasAnnotation(secret.ObjectMeta, bootstrapv1.KeptForAnnotation)
 }
 
-// OwnedBy reports whether a Secret belongs to a Cluster, and not to another one of its name.
+// OwnedBy reports whether a Secret belongs to this Cluster by its UID, and not to an earlier one with the same name.
 func OwnedBy(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	if IsKept(secret) {
 		return secret.Annotations[bootstrapv1.KeptForAnnotation] == string(cluster.UID)
@@ -52,7 +52,7 @@ func HostReference(host *infrastructurev1.TalosHost) metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: infrastructurev1.GroupVersion.String(), Kind: hostKind, Name: host.Name, UID: host.UID}
 }
 
-// Keep makes a Secret belong to a Cluster without being deleted with it.
+// Keep replaces a Secret's Cluster and TalosHost owners with an annotation, so that it is not garbage collected.
 func Keep(secret *corev1.Secret, cluster *clusterv1.Cluster) {
 	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, bootstrapv1.KeptForAnnotation, string(cluster.UID))
 	metav1.SetMetaDataLabel(&secret.ObjectMeta, moveLabel, "")

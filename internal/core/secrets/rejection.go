@@ -11,8 +11,8 @@ import (
 )
 
 // IsRefusal reports whether a write was rejected permanently, by a quota, admission policy, webhook or validation rule.
-// A webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except the
-// transient ones, which the map passing lists.
+// A webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except those
+// in transientCodes.
 func IsRefusal(err error) bool {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -22,12 +22,12 @@ func IsRefusal(err error) bool {
 	code := status.Status().Code
 	isClientError := code/100 == 4
 
-	return !passing[code] &&
+	return !transientCodes[code] &&
 		(isClientError || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsRequestEntityTooLargeError(err))
 }
 
-// passing lists the 4xx codes that a token refresh, a reread or a later retry can resolve.
-var passing = map[int32]bool{
+// transientCodes lists the 4xx codes that a token refresh, a reread or a later retry can resolve.
+var transientCodes = map[int32]bool{
 	401: true, // Unauthorized
 	404: true, // Not Found
 	408: true, // Request Timeout

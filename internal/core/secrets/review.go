@@ -77,7 +77,7 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 }
 
 // clientCertificate returns a talosconfig's certificate, whether it is the one issued last, and what is wrong with it.
-func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Certificate) (certificate *stdx509.Certificate, issued bool, reason string) {
+func clientCertificate(object *corev1.Secret, cluster string, bundleCA *stdx509.Certificate) (certificate *stdx509.Certificate, issued bool, reason string) {
 	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil {
 		return nil, false, err.Error()
@@ -86,10 +86,10 @@ func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Cert
 	certificate = opened.certificate
 	issued = object.Annotations[IssuedCertificateAnnotation] == fingerprint(certificate)
 
-	theirs, err := parseCertificate(opened.authority)
+	trustedCA, err := parseCertificate(opened.authority)
 
 	switch {
-	case err != nil || !ours.Equal(theirs) || certificate.CheckSignatureFrom(ours) != nil:
+	case err != nil || !bundleCA.Equal(trustedCA) || certificate.CheckSignatureFrom(bundleCA) != nil:
 		return certificate, issued, "its Talos certificate authority is not that of the cluster's secrets bundle"
 	case !slices.Contains(certificate.Subject.Organization, string(role.Admin)):
 		return certificate, issued, "its client certificate lacks the admin role"
@@ -165,7 +165,7 @@ func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (b
 	return true, nil
 }
 
-// SettleRotation is Rotation.Settle for a talosconfig.
+// SettleRotation marks a talosconfig Secret's rotation request as fulfilled, and reports whether the Secret changed.
 func SettleRotation(object *corev1.Secret) bool { return talosconfigRotation.Settle(object) }
 
 func talosCertificate(bundle *Bundle) (*stdx509.Certificate, error) {
@@ -177,7 +177,7 @@ func talosCertificate(bundle *Bundle) (*stdx509.Certificate, error) {
 	return parseCertificate(authority.Crt)
 }
 
-// fingerprint hashes the public certificate, so the result is not secret.
+// fingerprint returns the SHA-256 of a certificate. The certificate is public, so the result is not secret.
 func fingerprint(certificate *stdx509.Certificate) string {
 	sum := sha256.Sum256(certificate.Raw)
 

@@ -24,7 +24,7 @@ const clockSkew = 5 * time.Minute
 // Talosconfig generates a talosconfig with an admin certificate that is valid for ttl. Its only context is named after
 // the cluster. If endpoints is empty, users must pass them to talosctl.
 func Talosconfig(bundle *Bundle, cluster string, endpoints []string, ttl time.Duration, now time.Time) ([]byte, error) {
-	authority, client, err := administrator(bundle, cluster, ttl, now)
+	authority, client, err := issueAdminCertificate(bundle, cluster, ttl, now)
 	if err != nil {
 		return nil, err
 	}
@@ -35,23 +35,23 @@ func Talosconfig(bundle *Bundle, cluster string, endpoints []string, ttl time.Du
 // RenewTalosconfig replaces the CA and admin credentials of the cluster's context, and preserves its other fields and
 // all other contexts. An unreadable previous talosconfig is discarded.
 func RenewTalosconfig(previous []byte, bundle *Bundle, cluster string, ttl time.Duration, now time.Time) ([]byte, error) {
-	authority, client, err := administrator(bundle, cluster, ttl, now)
+	authority, client, err := issueAdminCertificate(bundle, cluster, ttl, now)
 	if err != nil {
 		return nil, err
 	}
 
-	made := clientconfig.NewConfig(cluster, nil, authority.Crt, client)
+	generated := clientconfig.NewConfig(cluster, nil, authority.Crt, client)
 
 	kept, name, err := readTalosconfig(previous, cluster)
 	if err != nil {
-		return encodeTalosconfig(made, cluster)
+		return encodeTalosconfig(generated, cluster)
 	}
 
-	own := kept.Contexts[name]
-	fresh := made.Contexts[cluster]
-	own.CA = fresh.CA
-	own.Crt = fresh.Crt
-	own.Key = fresh.Key
+	existing := kept.Contexts[name]
+	renewed := generated.Contexts[cluster]
+	existing.CA = renewed.CA
+	existing.Crt = renewed.Crt
+	existing.Key = renewed.Key
 
 	return encodeTalosconfig(kept, cluster)
 }
@@ -75,8 +75,7 @@ func ClientCertificate(bundle *Bundle, cluster string, roles role.Set, ttl time.
 	return client, nil
 }
 
-// administrator issues a talosconfig's client certificate.
-func administrator(bundle *Bundle, cluster string, ttl time.Duration, now time.Time) (authority, client *x509.PEMEncodedCertificateAndKey, err error) {
+func issueAdminCertificate(bundle *Bundle, cluster string, ttl time.Duration, now time.Time) (authority, client *x509.PEMEncodedCertificateAndKey, err error) {
 	authority, client, err = issueClient(bundle, role.MakeSet(role.Admin), ttl, now)
 	if err != nil {
 		return nil, nil, fmt.Errorf("talosconfig of cluster %s: %w", cluster, err)
@@ -179,10 +178,10 @@ func openTalosconfig(talosconfig []byte, cluster string) (openedTalosconfig, err
 		return openedTalosconfig{}, err
 	}
 
-	own := parsed.Contexts[name]
-	authority, authorityErr := base64.StdEncoding.DecodeString(own.CA)
-	certificatePEM, certificateErr := base64.StdEncoding.DecodeString(own.Crt)
-	keyPEM, keyErr := base64.StdEncoding.DecodeString(own.Key)
+	selected := parsed.Contexts[name]
+	authority, authorityErr := base64.StdEncoding.DecodeString(selected.CA)
+	certificatePEM, certificateErr := base64.StdEncoding.DecodeString(selected.Crt)
+	keyPEM, keyErr := base64.StdEncoding.DecodeString(selected.Key)
 
 	if cmp.Or(authorityErr, certificateErr, keyErr) != nil {
 		return openedTalosconfig{}, errUnusable
@@ -195,5 +194,5 @@ func openTalosconfig(talosconfig []byte, cluster string) (openedTalosconfig, err
 		return openedTalosconfig{}, errUnusable
 	}
 
-	return openedTalosconfig{parsed, own, authority, certificate}, nil
+	return openedTalosconfig{parsed, selected, authority, certificate}, nil
 }

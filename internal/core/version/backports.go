@@ -17,7 +17,7 @@ func mustTalos(text string) Talos {
 	return talos
 }
 
-// backport returns the patch release of the same minor that added the field, and whether talos includes that release.
+// backport returns the patch release of talos' minor that a field was backported to, and whether talos is that new.
 func backport(talos Talos, kind, pointer string) (release Talos, included bool) {
 	for _, row := range talos.facts().backports {
 		if row.kind == kind && contains(row.field, pointer) {
@@ -28,7 +28,7 @@ func backport(talos Talos, kind, pointer string) (release Talos, included bool) 
 	return Talos{}, false
 }
 
-// WithBackports returns the first release from this one on that has every known backport to its minor version.
+// WithBackports returns the earliest patch release, t or later, that has all fields backported to t's minor version.
 func (t Talos) WithBackports() Talos {
 	for _, row := range t.facts().backports {
 		if row.release.Compare(t) > 0 {

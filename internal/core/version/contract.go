@@ -74,7 +74,7 @@ func Supported() []Contract {
 	return contracts
 }
 
-// Older returns Supported without Newest: the minors whose machinery is not linked.
+// Older returns the supported contracts except the newest, which is that of the linked Talos machinery library.
 func Older() []Contract { return Supported()[:newestMinor-oldestNodeMinor] }
 
 // Newest returns the newest contract that machinery can generate.

@@ -41,7 +41,7 @@ func CheckEtcdUpgrade(from, to Talos) error {
 		"first upgrade the control plane to a later patch release of %s", from, next.etcdUpgrade, next.etcd.version, to, from.MinorName())
 }
 
-// oldestEtcdOf returns the etcd of the last known release up to this one, a minimum because Talos never downgrades it.
+// oldestEtcdOf returns a lower bound for a release's etcd version: that of the last known patch release up to it.
 func oldestEtcdOf(talos Talos) (etcd semver.Version) {
 	for _, row := range releases {
 		if tag, err := semver.ParseTolerant(row.tags.etcd); err == nil && mustTalos(row.name).Minor() == talos.Minor() && talos.Since(row.name) {

@@ -63,7 +63,7 @@ func ImagesIn(references []string) Images {
 	return images
 }
 
-// Or returns the images, completed with those of another source.
+// Or returns the union of both sets of images. Where both have an image, i wins.
 func (i Images) Or(other Images) Images {
 	all := Images{}
 	maps.Copy(all, other)

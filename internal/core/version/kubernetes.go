@@ -69,7 +69,7 @@ func (r kubernetesRange) has(k Kubernetes) bool {
 }
 
 // CheckKubernetes checks that a Talos release runs a Kubernetes release. The error names both and the supported range.
-// An unknown Talos minor passes, and checks the version itself.
+// A Talos minor that is newer than Ichor knows always passes, because the node checks the version itself.
 func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 	if talos.IsZero() || kubernetes.IsZero() {
 		return errors.New("neither the Talos version nor the Kubernetes version may be unset")
@@ -104,7 +104,7 @@ func CheckKubernetesOfAny(format Contract, kubernetes Kubernetes) error {
 
 	runs := kubernetesRange{first.facts().runs.oldest, last.facts().runs.newest}
 
-	// The next Kubernetes belongs to the Talos minor that a user can allow. Rendering rejects it for any other.
+	// Accept one more minor for the next Talos, which allowUnknownMinor permits. Rendering rejects it on older Talos.
 	if runs.has(kubernetes) || kubernetes.Minor() == runs.newest+1 {
 		return nil
 	}

@@ -43,11 +43,11 @@ var minors = map[uint64]facts{
 		},
 		newValues: []valueRule{
 			// Talos 1.12 expects a number, but newer machinery writes the name.
-			{kind: "BondConfig", field: "/failOverMac", value: "a mode by its name", meant: func(string) bool { return true }},
-			{kind: "RawVolumeConfig", field: "/provisioning/maxSize", value: "a negative size", meant: isNegative},
-			{kind: "SwapVolumeConfig", field: "/provisioning/maxSize", value: "a negative size", meant: isNegative},
-			{kind: "UserVolumeConfig", field: "/provisioning/maxSize", value: "a negative size", meant: isNegative},
-			{kind: "VolumeConfig", field: "/provisioning/maxSize", value: "a negative size", meant: isNegative},
+			{kind: "BondConfig", field: "/failOverMac", value: "a mode by its name", applies: func(string) bool { return true }},
+			{kind: "RawVolumeConfig", field: "/provisioning/maxSize", value: "a negative size", applies: isNegative},
+			{kind: "SwapVolumeConfig", field: "/provisioning/maxSize", value: "a negative size", applies: isNegative},
+			{kind: "UserVolumeConfig", field: "/provisioning/maxSize", value: "a negative size", applies: isNegative},
+			{kind: "VolumeConfig", field: "/provisioning/maxSize", value: "a negative size", applies: isNegative},
 		},
 		defects: []Defect{},
 	},
@@ -59,7 +59,7 @@ var minors = map[uint64]facts{
 		etcdUpgrade:   "3.6.11", // https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/
 		backports:     []backportedField{},
 		newValues: []valueRule{
-			{kind: "VolumeConfig", field: "/name", value: "a volume other than STATE, EPHEMERAL and IMAGECACHE", meant: oneOf("ETCD", "CRI", "KUBELET", "LOG")},
+			{kind: "VolumeConfig", field: "/name", value: "a volume other than STATE, EPHEMERAL and IMAGECACHE", applies: oneOf("ETCD", "CRI", "KUBELET", "LOG")},
 		},
 		defects: []Defect{},
 	},
@@ -84,5 +84,5 @@ var (
 
 func (t Talos) facts() facts { return minors[t.Minor()] }
 
-// DefaultKubernetes returns the default of the last known release of the same Talos minor.
+// DefaultKubernetes returns the default Kubernetes version of the last known release of the same Talos minor.
 func DefaultKubernetes(talos Talos) string { return talos.facts().kubernetes }

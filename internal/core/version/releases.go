@@ -58,12 +58,12 @@ var releases = []release{
 	{"v1.14.7", tags{"3.10.2", "v1.14.7", "v3.7.4", "v0.28.11", "v1.1.2"}, nil},
 }
 
-// rowOf returns the zero value for an unknown release.
+// rowOf returns the table's row for a Talos release such as "v1.14.7", or the zero value for an unknown release.
 func rowOf(name string) release {
 	return lists.First(releases, func(row release) bool { return row.name == name })
 }
 
-// Recommended returns the newest known stable release of a minor without a defect of its own, or the zero value.
+// Recommended returns a minor's newest known stable release that has no release-specific defect, or the zero value.
 func Recommended(minor uint64) Talos {
 	for _, row := range slices.Backward(releases) {
 		if talos := mustTalos(row.name); talos.Minor() == minor && !talos.PreRelease() && len(row.defects) == 0 {

@@ -58,7 +58,7 @@ func ParseTalos(s string) (Talos, error) {
 	return Talos{version: parsed}, nil
 }
 
-// ParseKnownTalos is ParseTalos without NextMinor.
+// ParseKnownTalos is like ParseTalos, but rejects every minor version that is newer than NewestKnown.
 func ParseKnownTalos(s string) (Talos, error) {
 	if TooNew(s, "") {
 		return Talos{}, errUnknown(s)
@@ -67,7 +67,7 @@ func ParseKnownTalos(s string) (Talos, error) {
 	return ParseTalos(s)
 }
 
-// ParseAllowedTalos is ParseTalos for a cluster with this spec.talos.allowUnknownMinor.
+// ParseAllowedTalos is like ParseKnownTalos, but accepts NextMinor if that is allowedMinor (allowUnknownMinor).
 func ParseAllowedTalos(s, allowedMinor string) (Talos, error) {
 	if TooNew(s, allowedMinor) {
 		return Talos{}, fmt.Errorf("%w; %s", errUnknown(s), TooNewRemedy(s))
@@ -150,7 +150,7 @@ func (t Talos) PreRelease() bool { return len(t.version.Pre) > 0 }
 // UnknownMinor reports whether the release is newer than NewestKnown, so that Ichor has no facts about it.
 func (t Talos) UnknownMinor() bool { return t.Minor() > newestKnownMinor }
 
-// Since reports whether the release has a change that came with the release first, and with backports to older minors.
+// Since reports whether t is first or newer. If backports has a release of t's minor, it compares t with that instead.
 func (t Talos) Since(first string, backports ...string) bool {
 	for _, name := range backports {
 		if backport := mustTalos(name); backport.Minor() == t.Minor() {

@@ -32,7 +32,7 @@ func CheckTalosUpgrade(from, to Talos) error {
 	return nil
 }
 
-// CheckTalosChange is CheckTalosUpgrade for a running node, which may also go back to the patch allowDowngradeTo.
+// CheckTalosChange is like CheckTalosUpgrade, but accepts an earlier patch release if allowDowngradeTo names it.
 func CheckTalosChange(from, to Talos, allowDowngradeTo string) error {
 	err := CheckTalosUpgrade(from, to)
 
@@ -60,10 +60,10 @@ func CheckSkew(apiServer, kubelet Kubernetes) error {
 
 // EtcdReads reports whether an etcd can read a storage version such as "3.7.0". If either is unknown, it assumes so.
 func EtcdReads(etcd, storageVersion string) bool {
-	own, ownErr := semver.ParseTolerant(etcd)
+	reader, readerErr := semver.ParseTolerant(etcd)
 	stored, storedErr := semver.ParseTolerant(storageVersion)
 
-	return ownErr != nil || storedErr != nil || stored.Minor <= own.Minor
+	return readerErr != nil || storedErr != nil || stored.Minor <= reader.Minor
 }
 
 // DefaultsToNTS reports whether a Talos release queries its default time server with Network Time Security.
@@ -78,7 +78,7 @@ func IntermediateTalos(minor uint64, explicit []string) (Talos, error) {
 	return firstOfMinor(minor, explicit, ParseTalos)
 }
 
-// IntermediateKubernetes is IntermediateTalos for Kubernetes.
+// IntermediateKubernetes returns the release of a minor that an upgrade passes through, preferring an explicit one.
 func IntermediateKubernetes(minor uint64, explicit []string) (Kubernetes, error) {
 	candidates := slices.Clone(explicit)
 	for _, row := range minors {

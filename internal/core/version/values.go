@@ -21,8 +21,8 @@ type valueRule struct {
 	// value describes the values for error messages.
 	value string
 
-	// meant reports whether the rule applies to a value.
-	meant func(value string) bool
+	// applies reports whether the rule applies to a value.
+	applies func(value string) bool
 }
 
 func isNegative(value string) bool { return strings.HasPrefix(value, "-") }
@@ -31,7 +31,7 @@ func oneOf(values ...string) func(string) bool {
 	return func(value string) bool { return slices.Contains(values, value) }
 }
 
-// valueRules returns sorted rules for the generated enum constants, whose case Talos ignores, and then those of minors.
+// valueRules returns a kind's rules for values that older Talos rejects: new enum values in any case, then newValues.
 func valueRules(kind string) []valueRule {
 	fields := firstMinorOfValue[kind]
 
@@ -41,7 +41,7 @@ func valueRules(kind string) []valueRule {
 		for _, value := range slices.Sorted(maps.Keys(fields[field])) {
 			rules = append(rules, valueRule{
 				field: field, since: fields[field][value], value: value,
-				meant: func(have string) bool { return strings.EqualFold(have, value) },
+				applies: func(have string) bool { return strings.EqualFold(have, value) },
 			})
 		}
 	}
@@ -78,7 +78,7 @@ func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string,
 			continue
 		}
 
-		if value, set := valueOf(rule.field); set && rule.meant(value) {
+		if value, set := valueOf(rule.field); set && rule.applies(value) {
 			since := Contract{major: talosMajor, minor: rule.since}
 			errs = append(errs, &TooNewError{Kind: kind, Field: rule.field, Value: rule.value, Since: since, Talos: talos})
 		}

@@ -122,7 +122,7 @@ func isInBook(name string) bool {
 	return isPage || strings.HasPrefix(name, "images/")
 }
 
-// nameInBook renames a README, because a web server shows index.html for a folder.
+// nameInBook renames README.md to index.md, because a web server shows index.html for a folder.
 func nameInBook(name string) string {
 	return strings.Replace(name, "README.md", "index.md", 1)
 }

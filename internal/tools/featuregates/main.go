@@ -81,7 +81,7 @@ func run() error {
 	return os.WriteFile(tablePath, []byte(fmt.Sprintf(header, strings.Join(sources, ", "))+table(minors)), 0o644)
 }
 
-// oldestAndNewest skips pre-releases. The go command has sorted the versions.
+// oldestAndNewest returns the first and last stable release of Kubernetes 1.<number>. versions must be sorted.
 func oldestAndNewest(versions []string, number uint64) []string {
 	releases := slices.DeleteFunc(slices.Clone(versions), func(version string) bool {
 		parsed, err := semver.ParseTolerant(version)
@@ -130,7 +130,7 @@ func table(minors []minor) string {
 	return out.String()
 }
 
-// history returns the gate's state in each minor version. It makes a claim only if that holds for all of its releases.
+// history returns a gate's state in each minor. It is noClaim before the gate existed, and where releases disagree.
 func history(minors []minor, name string) []string {
 	var (
 		states  []string

@@ -75,7 +75,7 @@ func readRelease(dir, query string) (gates, error) {
 	return s.at(version.Minor), err
 }
 
-// at returns the gates as a component sees them that emulates no older version.
+// at returns the state of each gate in a minor version, for a component that does not emulate an older one.
 func (s source) at(minor uint64) gates {
 	all := gates{}
 
@@ -230,7 +230,7 @@ func stringIn(value ast.Expr) string {
 	return ""
 }
 
-// find fails if nothing matches, because the gates of a file that has moved would count as removed.
+// find returns the files that match. It fails if none does, because the gates of a moved file would count as removed.
 func find(dir, pattern string) ([]string, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, pattern))
 	if err == nil && len(paths) == 0 {

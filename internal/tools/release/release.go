@@ -78,7 +78,7 @@ func Write(ctx context.Context, o Options) error {
 	return writeAll(o.Output, files)
 }
 
-// published returns where clusterctl finds the providers of this release. It still offers later releases as upgrades.
+// published returns clusterctl's entries for this release on GitHub. clusterctl finds later releases from them too.
 func (o Options) published() []Entry {
 	var entries []Entry
 

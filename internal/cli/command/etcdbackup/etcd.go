@@ -68,7 +68,7 @@ func (e *Etcd) forTarget(message string) string {
 	return e.ForTarget(message)
 }
 
-// Snapshot saves a verified snapshot to a new file, whose name may be empty.
+// Snapshot saves a verified snapshot to a new file. If file is empty, it is named after the Cluster and the time.
 func (e *Etcd) Snapshot(ctx context.Context, file string) error {
 	file = cmp.Or(file, e.Cluster.Name+time.Now().UTC().Format("-20060102T150405Z")+".snapshot")
 
@@ -105,7 +105,7 @@ func save(ctx context.Context, file string, content io.Reader) error {
 	return snapshot.Directory{Root: filepath.Dir(file), Path: "."}.Put(ctx, filepath.Base(file), content)
 }
 
-// upCommand returns the command line that runs a folder's controllers. That asks before the restore installs hosts.
+// upCommand returns the command that runs e.Folder's controllers. Without a terminal, --yes skips its prompt.
 func (e *Etcd) upCommand() string {
 	if e.Unattended {
 		return prose.ShellWords("clusterctl-ichor", "up", e.Folder, "--watch", "--yes")

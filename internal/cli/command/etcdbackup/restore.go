@@ -124,7 +124,7 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	return r.reportProtectedWorkers(ctx)
 }
 
-// reportFormerMembers names the hosts that the restore could not wipe. Other providers have deleted their machines.
+// reportFormerMembers warns about each TalosHost that the restore could not wipe, and that still has the old etcd data.
 func (r *restoration) reportFormerMembers() {
 	members, _ := former.Read(r.etcd.ControlPlane.Annotations) // The controller reports an invalid list.
 
@@ -177,7 +177,7 @@ func (r *restoration) begin(ctx context.Context) error {
 		return err
 	}
 
-	// The snapshot names the manager of its time, which may be a Cluster that no longer exists.
+	// The snapshot records the holder at the time it was taken, which may be a Cluster that no longer exists.
 	if err := r.annotate(ctx, r.etcd.Cluster, controlplanev1.RestoredAnnotation, string(r.etcd.Cluster.UID)); err != nil {
 		return fmt.Errorf("annotate Cluster %s: %w", r.etcd.Cluster.Name, err)
 	}
@@ -258,7 +258,8 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 // outageLimit bounds the wait for an unreachable management cluster, because up has another port after a restart.
 const outageLimit = 20 * time.Second
 
-// poll repeats a step until it is done. While the management cluster responds, only errRestoreChanged ends it early.
+// poll repeats a step every second until it is done, and retries errors. It gives up on errRestoreChanged, or once the
+// management cluster has refused connections for outageLimit.
 func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFunc) error {
 	responded := time.Now()
 
@@ -268,7 +269,7 @@ func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFu
 		switch {
 		case errors.Is(err, errRestoreChanged):
 			return false, err
-		case err == nil, r.managementResponds(ctx):
+		case err == nil, r.managementAcceptsConnections(ctx):
 			responded = time.Now()
 		case time.Since(responded) > outageLimit:
 			return false, r.outageError()
@@ -282,7 +283,7 @@ func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFu
 	})
 }
 
-func (r *restoration) managementResponds(ctx context.Context) bool {
+func (r *restoration) managementAcceptsConnections(ctx context.Context) bool {
 	return !utilnet.IsConnectionRefused(r.etcd.Client.Get(ctx, client.ObjectKeyFromObject(r.etcd.Cluster), &clusterv1.Cluster{}))
 }
 
@@ -302,7 +303,7 @@ func (r *restoration) outageError() error {
 
 var errRestoreChanged = errors.New("the restore was canceled, or another command has taken it over")
 
-// refresh reads the TalosControlPlane, and verifies that the restore is still where this run left it.
+// refresh rereads the TalosControlPlane, and returns errRestoreChanged unless its restore annotation equals progress.
 func (r *restoration) refresh(ctx context.Context, progress string) error {
 	current := &controlplanev1.TalosControlPlane{}
 	if err := r.etcd.Client.Get(ctx, client.ObjectKeyFromObject(r.etcd.ControlPlane), current); err != nil {
@@ -321,7 +322,7 @@ func (r *restoration) progress() string {
 	return r.etcd.ControlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation]
 }
 
-// setProgress removes the annotation if the value is empty.
+// setProgress writes EtcdRestoreAnnotation on the TalosControlPlane, or removes it if value is empty.
 func (r *restoration) setProgress(ctx context.Context, value string) error {
 	before := r.etcd.ControlPlane.DeepCopy()
 	delete(r.etcd.ControlPlane.Annotations, controlplanev1.EtcdRestoreAnnotation)
@@ -337,7 +338,7 @@ func (r *restoration) apiServerResponds(ctx context.Context) bool {
 	return workload.CheckReady(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)) == nil
 }
 
-// bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.
+// bootstrapRecord returns etcd's bootstrap record. The controller writes the bundle's copy first, so that one wins.
 func (e *Etcd) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
 	secret := &corev1.Secret{}
 	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: e.Cluster.Namespace, Name: secrets.BundleName(e.Cluster.Name)}, secret); err != nil {

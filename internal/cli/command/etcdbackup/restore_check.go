@@ -52,7 +52,7 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 	return r.checkVolumes(ctx, machines)
 }
 
-// checkClusterConfig requires that new Machines can be created.
+// checkClusterConfig fails if the Cluster has lost its TalosClusterConfig, without which no Machine can be created.
 func (r *restoration) checkClusterConfig(ctx context.Context) error {
 	config, err := talos.ClusterConfig(ctx, r.etcd.Client, r.etcd.Cluster)
 	if err != nil {
@@ -62,7 +62,7 @@ func (r *restoration) checkClusterConfig(ctx context.Context) error {
 	return machineconfig.LostClusterConfig(r.etcd.Cluster, config)
 }
 
-// checkNotSelfHosted compares the Cluster's CA with the one that the management cluster publishes in every namespace.
+// checkNotSelfHosted fails if the Cluster is its own management cluster, that is, if kube-root-ca.crt there has its CA.
 func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
 	published := &corev1.ConfigMap{}
 	if err := r.etcd.Client.Get(ctx, client.ObjectKey{Namespace: r.etcd.Cluster.Namespace, Name: "kube-root-ca.crt"}, published); client.IgnoreNotFound(err) != nil {
@@ -85,12 +85,12 @@ func (r *restoration) checkSnapshotCA(current []byte, former [][]byte) error {
 	}
 
 	for i, ca := range slices.Concat([][]byte{current}, former) {
-		own, err := snapshot.HasCA(r.file.Content(), ca)
-		if own && i > 0 {
+		found, err := snapshot.HasCA(r.file.Content(), ca)
+		if found && i > 0 {
 			r.etcd.report("The snapshot predates a rotation of the Kubernetes CA. The cluster keeps the new CA: after the restore, restart the pods that use the Kubernetes API")
 		}
 
-		if own || err != nil {
+		if found || err != nil {
 			return err
 		}
 	}
@@ -99,8 +99,8 @@ func (r *restoration) checkSnapshotCA(current []byte, former [][]byte) error {
 		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.source.name, r.etcd.Cluster.Name)
 }
 
-// checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up:
-// otherwise all nodes may be off.
+// checkTalosAPI verifies that this computer can reach a control-plane node, as the upload requires. It skips the check
+// while the API server is down, because all nodes may then be off.
 func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Machine) error {
 	nodes, err := analysis.ConnectNodes(ctx, r.etcd.Client, r.pool, r.etcd.Cluster)
 	if err != nil || !r.apiServerResponds(ctx) {

@@ -43,7 +43,7 @@ func (r *restoration) discardControlPlane(ctx context.Context, machines []cluste
 	return nil
 }
 
-// oldAPIServerStopped keeps the hold while a node outlives its Machine, or it would look like another control plane.
+// oldAPIServerStopped reports whether the API server is down. If not, it would pass for another control plane.
 func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
 	if !r.apiServerResponds(ctx) {
 		return true, ctx.Err() // an interrupted request proves nothing
@@ -76,7 +76,7 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 	waiting, cancel := context.WithTimeout(ctx, holdTimeout)
 	defer cancel()
 
-	if err := r.poll(waiting, r.held); err == nil || errors.Is(err, errRestoreChanged) {
+	if err := r.poll(waiting, r.controllerWaitsForRestore); err == nil || errors.Is(err, errRestoreChanged) {
 		return err
 	}
 
@@ -89,8 +89,8 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 		r.setProgress(undoing, previous))
 }
 
-// held reports whether the controller respects the hold and could create a Machine.
-func (r *restoration) held(ctx context.Context) (bool, error) {
+// controllerWaitsForRestore reports whether the controller's plan shows that it has seen RestoreHold and is ready.
+func (r *restoration) controllerWaitsForRestore(ctx context.Context) (bool, error) {
 	err := r.refresh(ctx, controlplane.RestoreHold(r.checksum))
 
 	return r.etcd.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
@@ -117,7 +117,7 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 	}
 
 	for i := range machines {
-		if err := r.release(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
+		if err := r.removeHooks(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
 			return false, fmt.Errorf("remove the deletion hooks of Machine %s: %w", machines[i].Name, err)
 		}
 	}
@@ -141,8 +141,8 @@ func (r *restoration) deleteWithoutDrain(ctx context.Context, machine *clusterv1
 	return r.etcd.Client.Delete(ctx, machine, client.Preconditions{UID: &machine.UID})
 }
 
-// release removes Ichor's hooks, which would wait for etcd and Longhorn. The hooks of other controllers stay.
-func (r *restoration) release(ctx context.Context, machine *clusterv1.Machine) error {
+// removeHooks removes Ichor's deletion hooks, which would wait for etcd and Longhorn. Other controllers' hooks stay.
+func (r *restoration) removeHooks(ctx context.Context, machine *clusterv1.Machine) error {
 	before := machine.DeepCopy()
 
 	for _, hook := range uninstall.Hooks(machine) {

@@ -35,9 +35,9 @@ const (
 	publishTimeout = 2 * time.Minute
 )
 
-// updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only
-// reports what the user can do by hand. On hosts, an old Node has the provider ID of a new Machine, so the restore is
-// unfinished until it is deleted.
+// updateNodes deletes the old control-plane Nodes, waits for the current CA and restarts the workers' kubelets. Etcd is
+// already restored, so failures are only printed. The exception is an old Node on a TalosHost: it has the provider ID
+// of a new Machine, so the restore is unfinished until it is deleted.
 func (r *restoration) updateNodes(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, nodesTimeout)
 	defer cancel()
@@ -105,20 +105,21 @@ func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
 	return done, nil
 }
 
-// linkControlPlane returns the Node names of the control-plane Machines, and corrects links, as Cluster API never does.
-// A reinstalled host keeps its provider ID but may get another hostname, so it can be linked to a Node of the snapshot.
+// linkControlPlane returns the control-plane Machines' Node names, and corrects status.nodeRef, as Cluster API never
+// does. A reinstalled host keeps its provider ID but may be renamed, so its Machine can point to a Node of the
+// snapshot.
 func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	known := analysis.Locate(ctx, r.etcd.Client, machines)
-	for i, m := range known {
-		known[i] = talos.Machine{Name: m.Name, Addresses: m.KnownAddresses(), ControlPlane: true}
+	located := analysis.Locate(ctx, r.etcd.Client, machines)
+	for i, m := range located {
+		located[i] = talos.Machine{Name: m.Name, Addresses: m.KnownAddresses(), ControlPlane: true}
 	}
 
-	names, err := r.nodeNames(ctx, known)
+	names, err := r.nodeNames(ctx, located)
 
 	for i, name := range names {
 		// The control plane scales up only once its first Machine has a Node. Later ones may still be installing.
@@ -176,18 +177,18 @@ func (r *restoration) restartKubelets(ctx context.Context) error {
 	machines = slices.DeleteFunc(machines, func(m clusterv1.Machine) bool {
 		return slices.ContainsFunc(r.survivors, func(s talos.Machine) bool { return s.Name == m.Labels[infrastructurev1.HostLabel] })
 	})
-	known := append(analysis.Locate(ctx, r.etcd.Client, machines), r.survivors...)
+	located := append(analysis.Locate(ctx, r.etcd.Client, machines), r.survivors...)
 
-	nodes, err := analysis.Connect(ctx, r.etcd.Client, r.pool, r.etcd.Cluster, known)
+	nodes, err := analysis.Connect(ctx, r.etcd.Client, r.pool, r.etcd.Cluster, located)
 	if err != nil {
 		return err
 	}
 
 	var calls sync.WaitGroup
 
-	errs := make([]error, len(known))
+	errs := make([]error, len(located))
 
-	for i, m := range known {
+	for i, m := range located {
 		if !m.ControlPlane && len(m.KnownAddresses()) > 0 {
 			calls.Go(func() {
 				if err := nodes.RestartKubelet(ctx, m.Name); err != nil {

@@ -27,12 +27,12 @@ func (r *restoration) saveCurrent(ctx context.Context) error {
 	}
 
 	name, err := r.storeCurrent(ctx)
-	_, local := errors.AsType[*fs.PathError](err)
+	_, localFileError := errors.AsType[*fs.PathError](err)
 
 	switch {
 	case err == nil:
 		r.etcd.report("Saved the members' current data as %s, beside the snapshot to restore", name)
-	case errors.Is(err, talos.ErrNoHealthyMember) && !local && ctx.Err() == nil:
+	case errors.Is(err, talos.ErrNoHealthyMember) && !localFileError && ctx.Err() == nil:
 		r.etcd.report("No member's data can be read, so none is saved")
 	default:
 		return fmt.Errorf("no Machine was deleted, because the members' current data could not be saved; to discard it, add --skip-snapshot: %w", err)
@@ -41,8 +41,9 @@ func (r *restoration) saveCurrent(ctx context.Context) error {
 	return nil
 }
 
+// storeCurrent takes a snapshot of the running etcd, stores it beside the one to restore, and returns its name.
 func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
-	info, err := r.etcd.describe(ctx)
+	info, err := r.etcd.newSnapshotInfo(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +73,7 @@ func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
 	return info.Name(), r.source.store.Put(ctx, info.Name(), file)
 }
 
-// claimSecrets gives the Cluster the Secrets of its predecessor. Restoring with them is the request to reuse them.
+// claimSecrets makes the Cluster the owner of the Secrets that a deleted Cluster of the same name left behind.
 func (r *restoration) claimSecrets(ctx context.Context) error {
 	for _, name := range secrets.LastingNames(r.etcd.Cluster.Name) {
 		secret := &corev1.Secret{}

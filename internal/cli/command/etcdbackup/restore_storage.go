@@ -31,7 +31,8 @@ func (r *restoration) checkVolumes(ctx context.Context, machines []clusterv1.Mac
 	return errors.Join(r.checkLonghorn(ctx, machines), r.checkOtherStorage(ctx, machines))
 }
 
-// checkLonghorn evaluates the snapshot's replicas, because Longhorn treats all others as orphans after the restore.
+// checkLonghorn fails if the restore would lose a Longhorn volume. Only the replicas that the snapshot lists count,
+// because Longhorn treats all others as orphans after the restore.
 func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Machine) error {
 	stored, err := snapshot.Values(r.file.Name(), longhornapi.IsVolumeKey)
 	if err != nil {
@@ -69,9 +70,9 @@ func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv
 		return nil
 	}
 
-	lost, err := lostWith(machines, selected, workload.ConnectStorage(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)))
+	lost, err := dataLostWith(machines, selected, workload.ConnectStorage(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)))
 	if err != nil {
-		lost, err = lostWith(machines, selected, snapshot.Source{File: r.file.Name()}) // The cluster may be down.
+		lost, err = dataLostWith(machines, selected, snapshot.Source{File: r.file.Name()}) // The cluster may be down.
 	}
 
 	switch {
@@ -84,7 +85,7 @@ func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv
 	}
 }
 
-func lostWith(machines []clusterv1.Machine, selected checks.List, source storage.Source) ([]string, error) {
+func dataLostWith(machines []clusterv1.Machine, selected checks.List, source storage.Source) ([]string, error) {
 	nodes, err := source.Nodes()
 	if err != nil {
 		return nil, err

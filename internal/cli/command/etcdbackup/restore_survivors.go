@@ -79,7 +79,7 @@ func (r *restoration) nodeNames(ctx context.Context, known []talos.Machine) ([]s
 	return names, nil
 }
 
-// markSurvivors must precede the first control-plane Machine, after which new workers would claim spare hosts.
+// markSurvivors annotates the surviving workers' TalosHosts, before new worker Machines could claim spare hosts.
 func (r *restoration) markSurvivors(ctx context.Context) error {
 	for _, survivor := range r.survivors {
 		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: r.etcd.Cluster.Namespace, Name: survivor.Name}}

@@ -33,7 +33,7 @@ func (r *restoration) protectWorkers(ctx context.Context) error {
 	for i := range workers {
 		worker := &workers[i]
 
-		// Keep another party's value. That of a node operation is replaced, because the operation would remove it.
+		// Keep a value that someone else set. A node operation's value is replaced, because the operation would remove it.
 		if value, set := worker.Annotations[clusterv1.MachineSkipRemediationAnnotation]; set && value != nodeops.RemediationSuspended {
 			continue
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// target opens the place of the Cluster's automatic snapshots. A directory is looked for on this computer.
+// target opens the store of the Cluster's automatic snapshots. If that is a directory, it must exist on this computer.
 func (e *Etcd) target(ctx context.Context) (snapshot.Store, error) {
 	spec := e.ControlPlane.Spec.NodeOperations.EtcdSnapshot
 	if !spec.HasTarget() {
@@ -39,7 +39,7 @@ func (e *Etcd) target(ctx context.Context) (snapshot.Store, error) {
 	return snapshot.OpenStore(ctx, e.Client, spec, spec.Directory, client.ObjectKeyFromObject(e.Cluster))
 }
 
-func (e *Etcd) describe(ctx context.Context) (snapshot.Info, error) {
+func (e *Etcd) newSnapshotInfo(ctx context.Context) (snapshot.Info, error) {
 	bundle, _, bundleErr := analysis.ReadBundle(ctx, e.Client, e.Cluster)
 	record, err := e.bootstrapRecord(ctx)
 
@@ -68,19 +68,19 @@ func (e *Etcd) List(ctx context.Context) error {
 		return nil
 	}
 
-	own, err := e.describe(ctx)
+	current, err := e.newSnapshotInfo(ctx)
 	if err != nil {
 		e.report("Cannot tell which snapshots are this cluster's: %v", err)
 	}
 
-	latest := latestFor(stored, own.Origin)
+	latest := latestFor(stored, current.Origin)
 	out := bufio.NewWriter(e.Out)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(table, "TAKEN (UTC)\tSIZE\tKUBERNETES\tTALOS\tFROM\tNAME") // Flush returns the error.
 
 	for _, s := range stored {
 		_, _ = fmt.Fprintf(table, "%s\t%.1f MiB\t%s\t%s\t%s\t%s\n", s.Info.Taken.Format(time.DateTime), float64(s.Size)/(1<<20),
-			cmp.Or(s.Info.Kubernetes, "-"), cmp.Or(s.Info.Talos, "-"), relation(s.Info.Origin, own.Origin), s.Name)
+			cmp.Or(s.Info.Kubernetes, "-"), cmp.Or(s.Info.Talos, "-"), relation(s.Info.Origin, current.Origin), s.Name)
 	}
 
 	if err := errors.Join(table.Flush(), out.Flush()); err != nil || latest == "" {
@@ -92,10 +92,10 @@ func (e *Etcd) List(ctx context.Context) error {
 	return nil
 }
 
-// latestFor names the latest snapshot that the cluster's secrets may open, and that no restore has discarded.
-func latestFor(stored []snapshot.Stored, own snapshot.Origin) string {
+// latestFor names the latest snapshot whose keys are the cluster's or unknown, except those of discarded data, or "".
+func latestFor(stored []snapshot.Stored, cluster snapshot.Origin) string {
 	for _, s := range slices.Backward(stored) {
-		if !s.Info.Discarded && (s.Info.Keys == own.Keys || s.Info.Keys == "") {
+		if !s.Info.Discarded && (s.Info.Keys == cluster.Keys || s.Info.Keys == "") {
 			return s.Name
 		}
 	}
@@ -103,13 +103,13 @@ func latestFor(stored []snapshot.Stored, own snapshot.Origin) string {
 	return ""
 }
 
-func relation(origin, own snapshot.Origin) string {
+func relation(origin, cluster snapshot.Origin) string {
 	switch {
-	case origin.Keys == "" || own.Keys == "":
+	case origin.Keys == "" || cluster.Keys == "":
 		return "unknown"
-	case origin == own:
+	case origin == cluster:
 		return "this cluster"
-	case origin.Keys == own.Keys:
+	case origin.Keys == cluster.Keys:
 		return "predecessor"
 	default:
 		return "other secrets"
@@ -125,7 +125,7 @@ type source struct {
 	scratch string
 }
 
-// fetch downloads a snapshot, for random access, unless a file has its name. The caller removes the source.
+// fetch returns the named file or, if there is none, downloads the automatic snapshot of that name. Call remove after.
 func (e *Etcd) fetch(ctx context.Context, name string) (s source, err error) {
 	s = source{name: name, path: name, store: snapshot.Directory{Root: filepath.Dir(name), Path: "."}}
 

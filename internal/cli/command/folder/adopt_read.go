@@ -68,7 +68,7 @@ func (o *AdoptOptions) readNodes(ctx context.Context) (nodes []adopt.Node, notes
 	return nodes, notes, nil
 }
 
-// readFiles returns a node for each address of a file, or one without an address.
+// readFiles returns one node for each --address of each file, or a node without an address for a file that has none.
 func (o *AdoptOptions) readFiles() (nodes []adopt.Node, _ error) {
 	addresses, err := o.addressesByFile()
 	if err != nil {
@@ -88,17 +88,17 @@ func (o *AdoptOptions) readFiles() (nodes []adopt.Node, _ error) {
 
 		key := filepath.Clean(document.File)
 		if addresses[key] == nil {
-			key = filepath.Base(key)
+			key = filepath.Base(key) // --address may omit the directory
 		}
 
-		own := addresses[key]
+		ofFile := addresses[key]
 		delete(addresses, key)
 
-		if len(own) == 0 {
-			own = []string{""}
+		if len(ofFile) == 0 {
+			ofFile = []string{""}
 		}
 
-		for _, address := range own {
+		for _, address := range ofFile {
 			nodes = append(nodes, adopt.Node{Source: document.File, Config: config, Address: address})
 		}
 	}

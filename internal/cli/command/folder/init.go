@@ -93,7 +93,7 @@ func (o *InitOptions) validateAddresses() (err error) {
 	return o.validateChoices(all)
 }
 
-// validateChoices rejects a choice that would have no effect.
+// validateChoices rejects an --install-disk, --longhorn-disk or --link for a host on which it would have no effect.
 func (o *InitOptions) validateChoices(all []string) error {
 	var storageNodes, vipNodes []string
 

@@ -50,7 +50,7 @@ type Journal struct {
 // SecretName returns the name of the Secret that holds a Cluster's journal.
 func SecretName(cluster string) string { return cluster + "-ichor-migration" }
 
-// Begin stores a plan.
+// Begin stores the plan in a new Secret, and returns the journal that tracks its progress.
 func Begin(ctx context.Context, c client.Client, plan *Plan) (*Journal, error) {
 	var compressed bytes.Buffer
 
@@ -100,7 +100,7 @@ func (j *Journal) Done() bool { return j.begun > len(j.Steps) }
 
 func (j *Journal) finishing() bool { return j.begun > len(j.Steps)+1 }
 
-// record uses an optimistic lock, so that of two runs at once, one stops.
+// record stores how many steps have begun. The optimistic lock stops one of two concurrent runs.
 func (j *Journal) record(ctx context.Context, begun int) error {
 	if begun == j.begun {
 		return nil
@@ -117,6 +117,7 @@ func (j *Journal) record(ctx context.Context, begun int) error {
 	return nil
 }
 
+// retryUntilDone repeats step until it returns no reason to wait. A timeout is reported with the last reason.
 func (j *Journal) retryUntilDone(ctx context.Context, description string, step func(context.Context) (waiting string, _ error)) error {
 	j.Report(description)
 
@@ -156,13 +157,13 @@ func (j *Journal) Apply(ctx context.Context) error {
 		return nil
 	}
 
-	for i := max(j.begun-1, 0); i < len(j.Steps); i++ {
+	for i := max(j.begun-1, 0); i < len(j.Steps); i++ { // The last step that was begun may not have finished.
 		if err := j.runStep(ctx, i, "", j.Steps[i].do); err != nil {
 			return err
 		}
 	}
 
-	return j.record(ctx, len(j.Steps)+1)
+	return j.record(ctx, len(j.Steps)+1) // means that all steps are done
 }
 
 // Rollback undoes the steps that were taken, and deletes the journal.
@@ -180,7 +181,7 @@ func (j *Journal) Rollback(ctx context.Context) error {
 	return j.client.Delete(ctx, j.secret)
 }
 
-// checkReversible rejects a Cluster on which Ichor has done what the old providers would not know of.
+// checkReversible rejects a rollback after --finish, or after Ichor has made changes unknown to the old providers.
 func (j *Journal) checkReversible(ctx context.Context) error {
 	if j.finishing() {
 		return unfit("the old objects of Cluster %s are being deleted, so there is no way back: run the command again with --finish", j.Cluster)
@@ -197,7 +198,7 @@ func (j *Journal) checkReversible(ctx context.Context) error {
 	}
 
 	for _, machine := range machines.Items {
-		if ref := machine.Spec.Bootstrap.ConfigRef; ref.Kind == "TalosConfig" && !isOld(ref) && !slices.Contains(j.Machines, machine.Name) {
+		if ref := machine.Spec.Bootstrap.ConfigRef; ref.Kind == "TalosConfig" && !isSideroConfigRef(ref) && !slices.Contains(j.Machines, machine.Name) {
 			return unfit("Ichor has created Machine %s, which the old providers cannot take over: finish the migration instead", machine.Name)
 		}
 	}
@@ -216,7 +217,7 @@ func (j *Journal) Finish(ctx context.Context) error {
 		return unfit("Ichor has not taken over Cluster %s yet: run the command with --apply first", j.Cluster)
 	}
 
-	if err := j.record(ctx, len(j.Steps)+2); err != nil {
+	if err := j.record(ctx, len(j.Steps)+2); err != nil { // means that the deletion has begun
 		return err
 	}
 
@@ -242,10 +243,10 @@ func (j *Journal) Finish(ctx context.Context) error {
 func refersTo(deployment *clusterv1.MachineDeployment, old Ref) bool {
 	ref := deployment.Spec.Template.Spec.Bootstrap.ConfigRef
 
-	return isOld(ref) && ref.Kind == old.Kind && ref.Name == old.Name
+	return isSideroConfigRef(ref) && ref.Kind == old.Kind && ref.Name == old.Name
 }
 
-// deleteOld pauses the object again, in case a GitOps tool has removed the annotation.
+// deleteOld deletes an old object. It pauses the object again first, in case a GitOps tool has removed the annotation.
 func (j *Journal) deleteOld(ctx context.Context, old Ref) error {
 	paused := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, clusterv1.PausedAnnotation))
 

@@ -75,7 +75,7 @@ func newPlan(s *source, model *adopt.Model, options Options) (*Plan, error) {
 	controlPlane := p.createObjects()
 	p.switchMachines()
 	p.switchTemplates()
-	p.start(controlPlane)
+	p.switchClusterAndResume(controlPlane)
 
 	manifests, err := yamlsyntax.MarshalAll(p.result...)
 	if err := errors.Join(append(p.errs, err)...); err != nil {
@@ -91,7 +91,7 @@ func newPlan(s *source, model *adopt.Model, options Options) (*Plan, error) {
 	return p.plan, nil
 }
 
-// checkNetwork finds subnets that a patch of the old provider has set. Ichor takes them from the Cluster.
+// checkNetwork reports where the nodes' subnets or domain differ from the Cluster's, from which Ichor takes them.
 func checkNetwork(cluster *clusterv1.Cluster, running clusterv1.ClusterNetwork) error {
 	var errs []error
 
@@ -123,7 +123,8 @@ func (p *planner) encode(value any) json.RawMessage {
 	return encoded
 }
 
-// encodeForPatch keeps empty annotations, so that a patch removes one of them and not all that others have added since.
+// encodeForPatch encodes an object with an annotations map even if that is empty. A merge patch between two results
+// then removes single annotations, and not the whole map with those that others have added since.
 func (p *planner) encodeForPatch(object client.Object) json.RawMessage {
 	encoded, err := jsonpatch.MergePatch([]byte(`{"metadata":{"annotations":{}}}`), p.encode(object))
 	p.errs = append(p.errs, err)
@@ -131,7 +132,7 @@ func (p *planner) encodeForPatch(object client.Object) json.RawMessage {
 	return encoded
 }
 
-// change adds a step that edits an object, which then has the edit.
+// change runs edit on the object, and adds a step with the merge patches that make and undo that edit.
 func (p *planner) change(object client.Object, description string, edit func()) {
 	before := p.encodeForPatch(object)
 
@@ -169,7 +170,8 @@ func pause(object client.Object) {
 	object.SetAnnotations(annotations)
 }
 
-// stopOldProviders pauses the old objects for good, because their controllers keep working once references change.
+// stopOldProviders adds the steps that pause the rollouts, the Cluster and the old objects. The old objects stay
+// paused, because their controllers would keep working on them after the references change.
 func (p *planner) stopOldProviders() {
 	p.change(p.controlPlane, "pause the old %s", func() { pause(p.controlPlane) })
 	p.plan.Old = append(p.plan.Old, refTo(p.controlPlane))
@@ -185,8 +187,7 @@ func (p *planner) stopOldProviders() {
 		p.plan.Old = append(p.plan.Old, refTo(p.templates[name]))
 	}
 
-	// The steps that await a MachineDeployment also serve a rollback: unpaused with a stale cache, it would start a
-	// rollout.
+	// The await steps also serve a rollback: a MachineDeployment that is unpaused with a stale cache starts a rollout.
 	for i := range p.deployments {
 		deployment := &p.deployments[i]
 		deployment.TypeMeta = adopt.TypeOf(clusterv1.GroupVersion, inventory.KindMachineDeployment)
@@ -304,7 +305,8 @@ func (p *planner) switchMachines() {
 	p.reparent(secret.Name(p.cluster.Name, secret.Kubeconfig), p.cluster)
 }
 
-// checkVersion accepts a node that talosctl has upgraded with its group, since editing old objects replaces Machines.
+// checkVersion requires a node to run the Kubernetes version of the first node in its group. It may differ from the
+// Machine's spec.version: users upgrade with talosctl, because editing the old objects replaces Machines.
 func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Member) {
 	switch {
 	case !node.Kubernetes.Equal(first.Kubernetes):
@@ -316,7 +318,7 @@ func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Me
 	}
 }
 
-// switchMachine leaves a control-plane Machine without an owner, so that the new control plane adopts it.
+// switchMachine adds the step that points a Machine to Ichor. A control-plane Machine loses its owner, to be adopted.
 func (p *planner) switchMachine(machine *clusterv1.Machine, kubernetes string) {
 	gates := machine.Spec.ReadinessGates
 
@@ -389,7 +391,7 @@ func (p *planner) switchTemplates() {
 	}
 }
 
-func (p *planner) start(controlPlane *controlplanev1.TalosControlPlane) {
+func (p *planner) switchClusterAndResume(controlPlane *controlplanev1.TalosControlPlane) {
 	p.change(p.cluster, "switch %s to Ichor", func() {
 		p.cluster.Spec.ControlPlaneRef = adopt.ReferenceTo(controlplanev1.GroupVersion, inventory.KindTalosControlPlane, controlPlane.Name)
 	})

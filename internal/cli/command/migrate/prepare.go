@@ -97,7 +97,7 @@ func (s *source) readNodes(ctx context.Context) ([]adopt.Node, error) {
 		}
 
 		nodes = append(nodes, adopt.Node{
-			Source: "Machine " + machine.Name, Name: machine.Name, Config: probed.Active, Address: s.endpointAmong(machine),
+			Source: "Machine " + machine.Name, Name: machine.Name, Config: probed.Active, Address: s.endpointIfSoleNode(machine),
 			Pool: machine.Labels[clusterv1.MachineDeploymentNameLabel], NamedByTemplate: s.hostnameSource(machine.Name) != "",
 			Member: observed[machine.Name].Etcd.Self, Members: observed[machine.Name].Etcd.Members,
 			Reported: hosts.Node{Version: probed.Version, Platform: probed.Platform, SchematicID: probed.Schematic, SecureBoot: probed.SecureBoot},
@@ -107,8 +107,9 @@ func (s *source) readNodes(ctx context.Context) ([]adopt.Node, error) {
 	return nodes, errors.Join(errs...)
 }
 
-// endpointAmong returns the endpoint if it is the only control-plane Machine's address. Ichor must be told to dial it.
-func (s *source) endpointAmong(machine *clusterv1.Machine) string {
+// endpointIfSoleNode returns the Cluster's endpoint host if that is an address of machine and machine is the only
+// control-plane Machine, or else "". Ichor dials the endpoint address only if it is told to.
+func (s *source) endpointIfSoleNode(machine *clusterv1.Machine) string {
 	host := s.cluster.Spec.ControlPlaneEndpoint.Host
 	isEndpoint := slices.ContainsFunc(machine.Status.Addresses, func(a clusterv1.MachineAddress) bool { return a.Address == host })
 
@@ -151,7 +152,7 @@ func (s *source) hostnameSource(machine string) bootstrapv1.HostnameSource {
 	return sidero.HostnameSource(source)
 }
 
-// checkNamesAreFree makes sure that a rollback deletes only what the migration has created.
+// checkNamesAreFree fails if an object that the plan creates already exists, because a rollback would delete it.
 func checkNamesAreFree(ctx context.Context, c client.Client, plan *Plan) error {
 	var errs []error
 

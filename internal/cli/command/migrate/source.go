@@ -44,7 +44,7 @@ type source struct {
 	secrets map[string]*corev1.Secret
 }
 
-func isOld(ref clusterv1.ContractVersionedObjectReference) bool {
+func isSideroConfigRef(ref clusterv1.ContractVersionedObjectReference) bool {
 	return ref.APIGroup == sidero.BootstrapGroup && strings.HasPrefix(ref.Kind, "TalosConfig")
 }
 
@@ -54,14 +54,14 @@ func readSource(ctx context.Context, c client.Client, cluster *clusterv1.Cluster
 	}
 
 	var (
-		machines    clusterv1.MachineList
-		sets        clusterv1.MachineSetList
-		deployments clusterv1.MachineDeploymentList
-		pools       clusterv1.MachinePoolList
-		own         corev1.SecretList
+		machines       clusterv1.MachineList
+		sets           clusterv1.MachineSetList
+		deployments    clusterv1.MachineDeploymentList
+		pools          clusterv1.MachinePoolList
+		clusterSecrets corev1.SecretList
 	)
 
-	for _, list := range []client.ObjectList{&machines, &sets, &deployments, &pools, &own} {
+	for _, list := range []client.ObjectList{&machines, &sets, &deployments, &pools, &clusterSecrets} {
 		if err := c.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
 			return nil, fmt.Errorf("list the objects of Cluster %s: %w", cluster.Name, err)
 		}
@@ -73,13 +73,15 @@ func readSource(ctx context.Context, c client.Client, cluster *clusterv1.Cluster
 	}
 
 	s := &source{
-		cluster:     cluster,
-		machines:    slices.DeleteFunc(machines.Items, func(m clusterv1.Machine) bool { return !isOld(m.Spec.Bootstrap.ConfigRef) }),
-		sets:        slices.DeleteFunc(sets.Items, func(m clusterv1.MachineSet) bool { return !isOld(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
-		deployments: slices.DeleteFunc(deployments.Items, func(m clusterv1.MachineDeployment) bool { return !isOld(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
-		secrets:     xslices.ToMap(own.Items, func(s corev1.Secret) (string, *corev1.Secret) { return s.Name, &s }),
-		configs:     map[string]*unstructured.Unstructured{},
-		templates:   map[string]*unstructured.Unstructured{},
+		cluster:  cluster,
+		machines: slices.DeleteFunc(machines.Items, func(m clusterv1.Machine) bool { return !isSideroConfigRef(m.Spec.Bootstrap.ConfigRef) }),
+		sets:     slices.DeleteFunc(sets.Items, func(m clusterv1.MachineSet) bool { return !isSideroConfigRef(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
+		deployments: slices.DeleteFunc(deployments.Items, func(m clusterv1.MachineDeployment) bool {
+			return !isSideroConfigRef(m.Spec.Template.Spec.Bootstrap.ConfigRef)
+		}),
+		secrets:   xslices.ToMap(clusterSecrets.Items, func(s corev1.Secret) (string, *corev1.Secret) { return s.Name, &s }),
+		configs:   map[string]*unstructured.Unstructured{},
+		templates: map[string]*unstructured.Unstructured{},
 	}
 
 	if err := s.readOldObjects(ctx, c); err != nil {
@@ -135,7 +137,7 @@ func checkCluster(cluster *clusterv1.Cluster) error {
 	}
 }
 
-// check requires a settled cluster.
+// check fails unless every rollout has finished and every Machine can be migrated.
 func (s *source) check() error {
 	errs := []error{s.checkControlPlane()}
 
@@ -226,8 +228,8 @@ func deploymentProblem(deployment *clusterv1.MachineDeployment, machines []clust
 	return ""
 }
 
-// matchesTemplate also accepts a worker whose kubelet talosctl has upgraded. Cluster API reports it as updating
-// forever, and does not replace it.
+// matchesTemplate reports whether a Machine is up to date. That includes a worker whose kubelet talosctl has upgraded:
+// Cluster API gives it the reason Updating forever, although no update runs, and does not replace it.
 func matchesTemplate(machine *clusterv1.Machine) bool {
 	if conditions.GetReason(machine, clusterv1.MachineUpToDateCondition) == clusterv1.MachineUpToDateUpdatingReason {
 		return !conditions.IsTrue(machine, clusterv1.MachineUpdatingCondition)
@@ -246,5 +248,5 @@ func (s *source) infrastructureTemplate() clusterv1.ContractVersionedObjectRefer
 	return sidero.InfrastructureTemplate(spec)
 }
 
-// bundleSecret is nil for generateType none.
+// bundleSecret returns the Secret of the secrets bundle, or nil: the old provider creates none for generateType none.
 func (s *source) bundleSecret() *corev1.Secret { return s.secrets[secrets.BundleName(s.cluster.Name)] }

@@ -80,7 +80,7 @@ func (s *Step) do(ctx context.Context, c client.Client, namespace string) (waiti
 		return s.await(ctx, c, client.ObjectKeyFromObject(object))
 	}
 
-	return "", s.hideSecret(err)
+	return "", s.redactIfSecret(err)
 }
 
 // undo reverses a step, which may not have taken effect.
@@ -93,16 +93,16 @@ func (s *Step) undo(ctx context.Context, c client.Client, namespace string) (wai
 	case s.Backward != nil:
 		err = client.IgnoreNotFound(c.Patch(ctx, object, client.RawPatch(types.MergePatchType, s.Backward)))
 	case s.Await == ControlPlanePaused:
-		return s.awaitPausedAgain(ctx, c, client.ObjectKeyFromObject(object))
+		return s.awaitPauseInRollback(ctx, c, client.ObjectKeyFromObject(object))
 	case !s.ForwardOnly:
 		return s.await(ctx, c, client.ObjectKeyFromObject(object))
 	}
 
-	return waiting, s.hideSecret(err)
+	return waiting, s.redactIfSecret(err)
 }
 
-// awaitPausedAgain waits in a rollback until the manager has seen the pause, unless it never saw the control plane.
-func (s *Step) awaitPausedAgain(ctx context.Context, c client.Client, key client.ObjectKey) (string, error) {
+// awaitPauseInRollback waits in a rollback until the manager has seen the pause, unless it never saw the control plane.
+func (s *Step) awaitPauseInRollback(ctx context.Context, c client.Client, key client.ObjectKey) (string, error) {
 	controlPlane := &controlplanev1.TalosControlPlane{}
 	if err := c.Get(ctx, key, controlPlane); err != nil || !conditions.Has(controlPlane, clusterv1.PausedCondition) {
 		return "", client.IgnoreNotFound(err)
@@ -111,8 +111,8 @@ func (s *Step) awaitPausedAgain(ctx context.Context, c client.Client, key client
 	return s.await(ctx, c, key)
 }
 
-// hideSecret drops the API server's message about a Secret, which may quote it.
-func (s *Step) hideSecret(err error) error {
+// redactIfSecret drops the API server's message about a Secret, which may quote it.
+func (s *Step) redactIfSecret(err error) error {
 	if err != nil && s.Object.Kind == "Secret" {
 		return secrets.RedactAPIError(err)
 	}

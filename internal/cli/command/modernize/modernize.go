@@ -59,7 +59,7 @@ type config struct {
 	controlPlane    bool
 }
 
-// Rewrite moves each section that every machine keeps unchanged. It writes no file.
+// Rewrite moves each legacy section into documents, unless a machine's settings would change. It writes no file.
 func Rewrite(original *manifest.Set, load Loader) (Result, error) {
 	files := Files{}
 

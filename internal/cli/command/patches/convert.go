@@ -176,7 +176,7 @@ func (o *ConvertOptions) Run() error {
 	return o.convertPatches(xslices.Map(read, manifest.Document.ForConversion))
 }
 
-// pipeKustomizations makes their output the standard input, because it belongs to no file that could be rewritten.
+// pipeKustomizations builds the kustomizations and makes the output the standard input, as it belongs to no file.
 func (o *ConvertOptions) pipeKustomizations() error {
 	if len(o.Kustomizations) == 0 {
 		return nil
@@ -285,12 +285,12 @@ func (o *ConvertOptions) check(result *convert.Result) error {
 		found.Add(warningAt(warning.Place, warning.Message), "")
 	}
 
-	if err := o.admit(result, found); err != nil {
+	if err := o.addAdmissionErrors(result, found); err != nil {
 		return err
 	}
 
 	switch {
-	case found.Count(analysis.SeverityError) > 0:
+	case found.Count(analysis.SeverityError) > 0: // A patch that admission rejects is not rendered.
 	case result.Patch.Spec.Values == bootstrapv1.Enabled:
 		checkWithoutRendering(result, found)
 
@@ -328,7 +328,7 @@ func (o *ConvertOptions) noteLegacySettings(result *convert.Result) {
 	}
 }
 
-func (o *ConvertOptions) admit(result *convert.Result, found *analysis.Findings) error {
+func (o *ConvertOptions) addAdmissionErrors(result *convert.Result, found *analysis.Findings) error {
 	if result.Empty() {
 		return nil
 	}

@@ -67,7 +67,8 @@ func (o *ConvertOptions) readRepository(read []manifest.Document) (*repository, 
 	return r, nil
 }
 
-// isPlainPart reports whether an overlay patches no old field and is compared within another, which has its Cluster.
+// isPlainPart reports whether an overlay needs no comparison of its own: it patches no field of Sidero's kinds, and
+// another overlay includes it. The first input of an overlay is its own kustomization.
 func (r *repository) isPlainPart(part overlay) bool {
 	path := kustomize.Resolved(part.file)
 	isPart := func(in kustomize.Input) bool { return in.Edits && kustomize.Resolved(in.File) == path }
@@ -127,20 +128,21 @@ func (r *repository) overlaysPatchedBy(faults []convert.Fault) (remedies []conve
 
 	for _, each := range r.overlays {
 		if slices.ContainsFunc(each.inputs, hasFault) {
-			remedies = append(remedies, each.refusal("a patch depends on its base"))
+			remedies = append(remedies, each.cannotConvert("a patch depends on its base"))
 		}
 	}
 
 	return remedies
 }
 
+// compare builds an overlay before and after the conversion, and records a fault unless the outputs are equivalent.
 func (c *conversion) compare(o overlay, options sidero.Options) {
 	builder := kustomize.Builder{Unrestricted: true, Replaced: map[string][]byte{}}
 
 	before, err := builder.Build(filepath.Dir(o.file))
 	if err != nil {
 		if cause := "its output cannot be compared, because " + err.Error(); len(o.oldPatches()) > 0 {
-			c.faults = append(c.faults, o.refusal(cause))
+			c.faults = append(c.faults, o.cannotConvert(cause))
 		} else {
 			c.Warnings = append(c.Warnings, o.fault(cause+": build it yourself, and check the output with validate"))
 		}
@@ -153,9 +155,9 @@ func (c *conversion) compare(o overlay, options sidero.Options) {
 	}
 
 	if after, err := builder.Build(filepath.Dir(o.file)); err != nil {
-		c.faults = append(c.faults, o.refusal("it would no longer build"))
+		c.faults = append(c.faults, o.cannotConvert("it would no longer build"))
 	} else if err = sidero.Compare(before, after, c.Secrets, options); err != nil {
-		c.faults = append(c.faults, o.refusal(err.Error()))
+		c.faults = append(c.faults, o.cannotConvert(err.Error()))
 	}
 }
 
@@ -170,7 +172,7 @@ func (o overlay) oldPatches() (files []string) {
 	return files
 }
 
-func (o overlay) refusal(cause string) convert.Fault {
+func (o overlay) cannotConvert(cause string) convert.Fault {
 	cause = prose.JoinNonEmpty("; old fields are patched in ", cause, strings.Join(o.oldPatches(), ", "))
 
 	return o.fault("the kustomization cannot be converted file by file, so nothing is written: " + cause + "; convert its output instead:\n" + o.command)

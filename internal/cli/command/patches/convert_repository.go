@@ -126,7 +126,7 @@ func (o *ConvertOptions) warnOfUnreadFiles() {
 			o.PrintNote("a file is not searched for the old kinds: " + err.Error())
 		} else if isText {
 			found := sidero.Leftovers(convert.Document{File: file, Data: data})
-			o.printWarnings(found[:min(len(found), 1)])
+			o.printWarnings(found[:min(len(found), 1)]) // one warning for each file
 		}
 	}
 }

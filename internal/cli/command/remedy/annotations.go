@@ -16,11 +16,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-func newRequest() *string { return new(time.Now().UTC().Format(time.RFC3339Nano)) }
+func newRequestID() *string { return new(time.Now().UTC().Format(time.RFC3339Nano)) }
 
-// annotate changes no annotation that a manifest specifies, because the next apply would undo or repeat the request.
+// annotate sets an annotation, or removes it if value is nil. It rejects one that comes from a manifest, because the
+// next apply would undo or repeat the request.
 func annotate(ctx context.Context, c client.Client, object client.Object, key string, value *string) error {
-	if manager := applierOf(object, key); manager != "" {
+	if manager := serverSideApplierOf(object, key); manager != "" {
 		return rejectf("annotation %s of %s comes from a manifest that %s applies: change it there", key, object.GetName(), manager)
 	}
 
@@ -28,9 +29,9 @@ func annotate(ctx context.Context, c client.Client, object client.Object, key st
 }
 
 // InManifest reports whether an annotation comes from a manifest or a template, so that no command can change it.
-func InManifest(object client.Object, key string) bool { return applierOf(object, key) != "" }
+func InManifest(object client.Object, key string) bool { return serverSideApplierOf(object, key) != "" }
 
-func applierOf(object client.Object, key string) string {
+func serverSideApplierOf(object client.Object, key string) string {
 	for _, entry := range object.GetManagedFields() {
 		fields, _ := json.Marshal(entry.FieldsV1) // They were decoded from JSON.
 

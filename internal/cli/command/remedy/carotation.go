@@ -47,7 +47,7 @@ func (c *Cluster) rotateCA(ctx context.Context, ca secrets.CA) (string, error) {
 		return "", err
 	}
 
-	return "Requested a rotation of the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, newRequest())
+	return "Requested a rotation of the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, newRequestID())
 }
 
 func (c *Cluster) cancelRotation(ctx context.Context, ca secrets.CA) (string, error) {

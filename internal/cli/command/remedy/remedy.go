@@ -65,7 +65,7 @@ func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
 	return "Requested an abort of the operation on " + host, annotate(ctx, c.Client, m, controlplanev1.AbortOperationAnnotation, new(""))
 }
 
-// AcceptDisks gives up a host's lost volumes that Talos has replaced, or else the volumes with the given UUIDs.
+// AcceptDisks lets a pending change erase the listed volume UUIDs. With none, it accepts the host's current volumes.
 func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) (string, error) {
 	m, err := c.machine(ctx, host)
 	if err != nil {
@@ -84,8 +84,8 @@ func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) 
 		annotate(ctx, c.Client, m, controlplanev1.EraseVolumesAnnotation, new(strings.Join(erase, ",")))
 }
 
-// checkVolumes rejects a request for volumes that a Machine does not have. Its plan may name one that is not recorded,
-// such as a replacement.
+// checkVolumes rejects a UUID that is neither a recorded volume of the Machine nor named in its plan, as a replacement
+// volume may be. Without UUIDs, it requires a recorded volume.
 func (c *Cluster) checkVolumes(ctx context.Context, m *clusterv1.Machine, uuids []string) error {
 	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 	if len(uuids) == 0 && len(state.Volumes) == 0 {
@@ -115,7 +115,7 @@ func (c *Cluster) checkVolumes(ctx context.Context, m *clusterv1.Machine, uuids 
 	return nil
 }
 
-// Insist keeps the config change with an ID.
+// Insist keeps a config change that Ichor would take back. id must be the one that the plan currently shows.
 func (c *Cluster) Insist(ctx context.Context, id string) (string, error) {
 	plan, err := disruption.ReadSummary(ctx, c.Client, c.Cluster)
 	if err != nil {
@@ -151,7 +151,7 @@ func (c *Cluster) Reboot(ctx context.Context, host string) (string, error) {
 		return "", err
 	}
 
-	return "Requested a reboot of " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest())
+	return "Requested a reboot of " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequestID())
 }
 
 // CancelReboot cancels the request to reboot a host.
@@ -219,7 +219,7 @@ func (c *Cluster) checkReplaceable(ctx context.Context, m *clusterv1.Machine) er
 	return err
 }
 
-// hasNode reports whether a Machine has a Node. An unlinked one has none if the workload cluster does not respond.
+// hasNode reports whether a Machine has a Node. Without a nodeRef, it searches the cluster, and errors count as no.
 func (c *Cluster) hasNode(ctx context.Context, m *clusterv1.Machine) bool {
 	if m.Status.NodeRef.IsDefined() {
 		return true
@@ -265,7 +265,7 @@ func (c *Cluster) delete(ctx context.Context, object client.Object, disruptions 
 	})
 }
 
-// machines returns all Machines of the Cluster, or those that have the name or run on a host with it.
+// machines returns the Cluster's Machines whose own name or host's name is name, or all if name is empty.
 func (c *Cluster) machines(ctx context.Context, name string) ([]clusterv1.Machine, error) {
 	all, err := analysis.ListMachines(ctx, c.Client, c.Cluster)
 	if err != nil {
@@ -299,7 +299,7 @@ func (c *Cluster) machine(ctx context.Context, name string) (*clusterv1.Machine,
 	return &found[0], nil
 }
 
-// hosts returns none if the infrastructure provider is not installed.
+// hosts lists the TalosHosts in the Cluster's namespace. It returns none if their CRD is not installed.
 func (c *Cluster) hosts(ctx context.Context) ([]infrastructurev1.TalosHost, error) {
 	list := &infrastructurev1.TalosHostList{}
 	if err := c.Client.List(ctx, list, client.InNamespace(c.Cluster.Namespace)); err != nil && !meta.IsNoMatchError(err) {

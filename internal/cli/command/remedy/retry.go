@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Retry removes the failure or the postponement of a host, or of all hosts, and reboots one whose boot has failed,
-// because Talos starts a failed service only then. It is no error if a corrected change has already ended the failure.
+// Retry clears the failed or postponed operation of a host, or of all hosts if host is empty. It also reboots a node
+// whose boot has failed, because Talos starts a failed service only at boot. Having nothing to retry is not an error.
 func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 	machines, err := c.machines(ctx, host)
 	if err != nil {
@@ -36,18 +36,18 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 		m := &machines[i]
 		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 		failed := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation)
-		reboots := bootFailed(m, state)
+		needsReboot := bootFailed(m, state)
 
-		if !failed && !reboots && state.History.Postponed == nil {
+		if !failed && !needsReboot && state.History.Postponed == nil {
 			continue
 		}
 
-		if err := c.retry(ctx, m, reboots); err != nil {
+		if err := c.retry(ctx, m, needsReboot); err != nil {
 			return "", err
 		}
 
 		name := consent.HostOf(m)
-		if reboots {
+		if needsReboot {
 			name += " (with a reboot)"
 		}
 
@@ -97,7 +97,7 @@ func (c *Cluster) retryDeleted(ctx context.Context) (deleted []string, _ error) 
 
 func (c *Cluster) retry(ctx context.Context, m *clusterv1.Machine, reboots bool) error {
 	if reboots {
-		if err := annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest()); err != nil {
+		if err := annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequestID()); err != nil {
 			return err
 		}
 	}
@@ -113,7 +113,7 @@ func (c *Cluster) retry(ctx context.Context, m *clusterv1.Machine, reboots bool)
 	return nil
 }
 
-// endPostponement keeps the rest of the history as it is stored, because the manager may be of another release.
+// endPostponement removes one field from the Machine's history. It edits raw JSON to keep other releases' fields.
 func (c *Cluster) endPostponement(ctx context.Context, m *clusterv1.Machine) error {
 	const field = "postponed"
 
@@ -137,7 +137,7 @@ func (c *Cluster) endPostponement(ctx context.Context, m *clusterv1.Machine) err
 	return c.Client.Patch(ctx, m, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 }
 
-// whatRetryDoes returns a sentence for each thing that precedes the next attempt.
+// whatRetryDoes describes the extra steps before the next attempt, such as pulling images again or rebooting.
 func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 	if advice := state.Failure.ImageAdvice(); advice != "" {
 		sentences = append(sentences, advice)

@@ -38,7 +38,7 @@ type DiffOptions struct {
 
 // Run prints how the config of each machine changes.
 func (o *DiffOptions) Run(ctx context.Context) error {
-	// A reader of the comment does not see stderr, so the comment repeats it.
+	// The Markdown output is a pull request comment, whose reader does not see stderr, so it repeats the messages.
 	var messages strings.Builder
 
 	o.ErrOut = io.MultiWriter(o.ErrOut, &messages)

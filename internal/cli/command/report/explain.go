@@ -80,8 +80,8 @@ func (o *ExplainOptions) Run(ctx context.Context) error {
 	return cmp.Or(o.Output.Write(o.Out, result, result.text()), o.PrintFindings(found))
 }
 
-// suggestAlternatives is for a path that matches nothing. It names the document's fields, a similar kind, or the list
-// of documents.
+// suggestAlternatives returns a hint for a path that matches nothing: the fields of its document, or else a similar
+// document name or kind, or else all documents.
 func (p configPath) suggestAlternatives(leaves []machineconfig.Leaf) string {
 	var paths, names, kinds []string
 
@@ -117,7 +117,7 @@ func (r ExplainResult) text() string {
 
 	for _, value := range r.Values {
 		if len(r.Values) > 1 && value.Identifies() && len(value.Uses) == 0 {
-			continue
+			continue // The heading already shows the document's kind and name.
 		}
 
 		if value.Document != document {

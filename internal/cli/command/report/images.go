@@ -119,14 +119,14 @@ func unknownWarnings(unknown []images.Unknown) []string {
 
 	var warnings []string
 
-	for release, left := range names {
+	for release, omitted := range names {
 		cause := fmt.Sprintf("their tags in Talos %s are unknown: write the output of 'talosctl image k8s-bundle' of that version to a file, "+
 			"and add --release-images %[1]s=FILE", release)
 		if release == "" {
 			cause = "they depend on the Talos version: set spec.talos.version of the TalosClusterConfig"
 		}
 
-		warnings = append(warnings, fmt.Sprintf("the images %s are left out, because %s", strings.Join(left, ", "), cause))
+		warnings = append(warnings, fmt.Sprintf("the images %s are left out, because %s", strings.Join(omitted, ", "), cause))
 	}
 
 	return warnings
@@ -148,15 +148,15 @@ func (o *ImagesOptions) paths(ctx context.Context, found *analysis.Findings) (an
 
 // add adds the images of one machine to the list and, with --check, to the checker.
 func (o *ImagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result, stops []upgradepath.Versions) error {
-	own := list
-	own.Images = sets.New[string]()
+	ofMachine := list // shares the warnings and the unknown images with list
+	ofMachine.Images = sets.New[string]()
 
-	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
+	if err := ofMachine.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
 		return err
 	}
 
 	for _, stop := range stops {
-		if err := own.AddStop(rendered.Input, stop); err != nil {
+		if err := ofMachine.AddStop(rendered.Input, stop); err != nil {
 			return err
 		}
 	}
@@ -172,16 +172,16 @@ func (o *ImagesOptions) add(list images.List, checker *images.Checker, subject *
 	}
 
 	if tcp := subject.ControlPlane; tcp != nil {
-		own.Images.Insert(nodeops.CanarySettingsOf(tcp.Spec.NodeOperations.CanaryPod).Image).Delete("")
+		ofMachine.Images.Insert(nodeops.CanarySettingsOf(tcp.Spec.NodeOperations.CanaryPod).Image).Delete("") // "" means no canary pod
 	}
 
-	list.Images.Insert(own.Images.UnsortedList()...)
+	list.Images.Insert(ofMachine.Images.UnsortedList()...)
 
 	if !o.Check {
 		return nil
 	}
 
-	return checker.Add(rendered.Bytes, own.Images.UnsortedList())
+	return checker.Add(rendered.Bytes, ofMachine.Images.UnsortedList())
 }
 
 func (o *ImagesOptions) print(result ImagesResult) error {

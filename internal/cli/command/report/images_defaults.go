@@ -62,7 +62,7 @@ func readReleaseImages(arguments []string) (map[string]version.Images, error) {
 	return listed, nil
 }
 
-// imagesOnNodes asks the control-plane nodes that report a release, or else one worker. What they lack stays unknown.
+// imagesOnNodes reads a release's default images from the nodes that run it. It skips workers once it has found any.
 func (o *ImagesOptions) imagesOnNodes(ctx context.Context, set *manifest.Set, release string) version.Images {
 	pool := talos.NewPool(talos.Options{})
 	images := version.Images{}

@@ -101,7 +101,7 @@ func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace strin
 		return nil, err
 	}
 
-	o.Cluster = cluster.Name // A watch stays with it if the namespace gets another.
+	o.Cluster = cluster.Name // A watch keeps showing this Cluster if another is created in the namespace.
 
 	plan, err := analysis.ReadPlan(ctx, c, cluster, tcp)
 	if err != nil {

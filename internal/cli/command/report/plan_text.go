@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// planText states each message once, and fits the text into a number of columns.
+// planText formats a Cluster's plan for a terminal of the given width. forTarget completes the commands in it.
 func planText(p *analysis.ClusterPlan, width int, forTarget func(string) string) string {
 	verb := "are"
 	if p.Stale != "" {
@@ -45,7 +45,7 @@ func planText(p *analysis.ClusterPlan, width int, forTarget func(string) string)
 // quotedCommand matches a command that the user may paste.
 var quotedCommand = regexp.MustCompile(`'(clusterctl|talosctl)(\\.|[^'])*'`)
 
-// wrapped completes the commands of each line, keeps those in one piece, and indents the continuation.
+// wrapped word-wraps each line with a hanging indent. Quoted commands get their flags from forTarget and stay whole.
 func wrapped(lines []string, width int, forTarget func(string) string) string {
 	const indent, joiner = "  ", "\x00"
 
@@ -60,7 +60,7 @@ func wrapped(lines []string, width int, forTarget func(string) string) string {
 	return text.String()
 }
 
-// blockerLines groups the Machines by what they wait for, without the one that the headline is about.
+// blockerLines returns a line for each reason to wait, with its Machines. It does not repeat the headline's message.
 func blockerLines(p *analysis.ClusterPlan) []string {
 	blockers := groupedMessages{names: map[string][]string{}}
 
@@ -112,7 +112,7 @@ func planTable(rows []schedule.Row, width int) string {
 	return fitted(table, width, "NODE", "OPERATION", "CURRENT")
 }
 
-// fitted leaves out columns, in their order, until the table fits.
+// fitted formats a table, and drops optionalColumns one by one until it fits the width. The first row is the header.
 func fitted(table [][]string, width int, optionalColumns ...string) string {
 	tooWide := func(line string) bool { return len(line) > width }
 

@@ -140,7 +140,7 @@ func (o *RenderOptions) machineOf(set *manifest.Set, subject *inventory.Subject,
 	return machine, nil
 }
 
-// text writes the configs as one stream of YAML documents, each machine's after a comment.
+// text joins the configs into one YAML stream, each after a comment that names its machine.
 func (r RenderResult) text() string {
 	configs := xslices.Map(r.Machines, func(m RenderedMachine) string { return fmt.Sprintf("# %s\n%s", m.MachineRef, m.Config) })
 

@@ -43,7 +43,6 @@ func (o *ValidateOptions) Run(ctx context.Context) error {
 	return nil
 }
 
-// validateText is one line per finding, followed by a summary.
 func validateText(r analysis.ValidateResult) string {
 	var b strings.Builder
 

@@ -36,7 +36,7 @@ type VersionResult struct {
 	Platform string `json:"platform"`
 }
 
-// NewVersionResult falls back to the module version if the build did not set one.
+// NewVersionResult describes this binary. If version is empty, it uses the module version from the build info.
 func NewVersionResult(version string) VersionResult {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		version = cmp.Or(version, info.Main.Version)

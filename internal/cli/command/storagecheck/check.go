@@ -179,7 +179,7 @@ func (o *Options) readCluster(ctx context.Context) (*longhorn.State, error) {
 	state := connection.Read(ctx, o.Request.Policy.Namespace)
 	o.others = o.selected.Open(workload.NewStorageSource(ctx, func() (longhornapi.Source, error) { return connection, nil }), time.Now())
 
-	// The management cluster has no Longhorn either, so make sure that this is the node's cluster.
+	// Longhorn is also missing if the kubeconfig points to the management cluster, so check that the Node exists.
 	if reason, _ := state.Unavailable(); reason == storage.ReasonNotInstalled {
 		if err := reader.Get(ctx, client.ObjectKey{Name: o.Request.Node}, &corev1.Node{}); err != nil {
 			state = longhorn.Incomplete("Check that the kubeconfig selects the workload cluster: " + err.Error())

@@ -121,7 +121,7 @@ func (o *CommandOptions) readFiles(ctx context.Context) (_ *fleet.Files, err err
 	return files, nil
 }
 
-// watch returns the management cluster and its description.
+// watch starts watching the management cluster, and returns it with a label such as "Namespace default of CONTEXT".
 func (o *CommandOptions) watch(ctx context.Context) (*fleet.Live, string, error) {
 	c, namespace, err := o.Connection.Connect()
 	if err != nil {

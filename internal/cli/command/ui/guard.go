@@ -72,7 +72,7 @@ func (g *Guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(name, value)
 	}
 
-	cookie, noCookie := r.Cookie(g.cookieName())
+	cookie, cookieErr := r.Cookie(g.cookieName())
 
 	switch {
 	case !g.isOwnHost(r.Host):
@@ -81,7 +81,7 @@ func (g *Guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Requests from other sites are rejected.", http.StatusForbidden)
 	case r.Method == http.MethodGet && g.isToken(r.URL.Query().Get("token")):
 		g.signIn(w, r)
-	case noCookie != nil || !g.isToken(cookie.Value):
+	case cookieErr != nil || !g.isToken(cookie.Value):
 		http.Error(w, "The token is missing or wrong. Open the URL that the ui command printed.", http.StatusUnauthorized)
 	default:
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
@@ -89,14 +89,14 @@ func (g *Guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// isOwnHost defeats DNS rebinding, by which another site's name resolves to this address.
+// isOwnHost reports whether a Host header names this server, against DNS rebinding. Browsers omit port 80 from it.
 func (g *Guard) isOwnHost(host string) bool {
 	withPort := []string{host, host + ":80"}
 
 	return slices.Contains(withPort, g.address) || slices.Contains(withPort, "localhost:"+g.port)
 }
 
-// isSameOrigin allows other sites only to link to a page. Browsers send Origin with every POST.
+// isSameOrigin accepts this site's requests, and links to a page from other sites. Every POST has an Origin header.
 func isSameOrigin(r *http.Request) bool {
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 

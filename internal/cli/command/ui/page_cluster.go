@@ -125,7 +125,7 @@ func nodeRows(r *request, plan clusterPlan) []nodeRow {
 	for i, planned := range plan.Nodes {
 		rows = append(rows, plannedRow(r.cluster, i, planned))
 		index[planned.Machine] = i
-		rows[i].Status = rows[i].Status.unless(plan.outdated)
+		rows[i].Status = rows[i].Status.unknownIf(plan.outdated)
 	}
 
 	tcp := r.ControlPlane(r.cluster)
@@ -182,7 +182,7 @@ func subjectName(subject *inventory.Subject) string {
 	return subject.Machine.Name
 }
 
-// pools groups the requested page of the rows. A pool's place is that of its first node.
+// pools filters and paginates the rows, and groups them by pool. The counts of a pool include its hidden rows.
 func pools(r *request, rows []nodeRow) ([]poolView, pager) {
 	var all []poolView
 
@@ -216,15 +216,17 @@ func pools(r *request, rows []nodeRow) ([]poolView, pager) {
 	return slices.DeleteFunc(all, func(pool poolView) bool { return len(pool.Nodes) == 0 }), nodePager
 }
 
-// eventRows returns the latest events of the Cluster's objects, also of deleted ones if it has the namespace to itself.
+// eventRows returns the latest events. In a shared namespace, it keeps only those of the Cluster's existing objects.
 func eventRows(r *request, events []*corev1.Event) []eventRow {
 	shared := slices.ContainsFunc(r.Set.Clusters, func(other *clusterv1.Cluster) bool {
 		return other != r.cluster && other.Namespace == r.cluster.Namespace
 	})
 
 	if shared {
-		own := objectsOf(r)
-		events = slices.DeleteFunc(events, func(event *corev1.Event) bool { return !own[event.InvolvedObject.Kind+" "+event.InvolvedObject.Name] })
+		ofCluster := objectsOf(r)
+		events = slices.DeleteFunc(events, func(event *corev1.Event) bool {
+			return !ofCluster[event.InvolvedObject.Kind+" "+event.InvolvedObject.Name]
+		})
 	}
 
 	slices.SortStableFunc(events, func(a, b *corev1.Event) int { return lastSeen(b).Compare(lastSeen(a)) })
@@ -253,25 +255,25 @@ func eventRows(r *request, events []*corev1.Event) []eventRow {
 // objectsOf returns the objects of the Cluster, as "KIND NAME".
 func objectsOf(r *request) map[string]bool {
 	controlPlane := r.cluster.Spec.ControlPlaneRef
-	own := map[string]bool{"Cluster " + r.cluster.Name: true, controlPlane.Kind + " " + controlPlane.Name: true}
+	objects := map[string]bool{"Cluster " + r.cluster.Name: true, controlPlane.Kind + " " + controlPlane.Name: true}
 
 	for _, machine := range r.MachinesOf(r.cluster) {
-		own["Machine "+machine.Name] = true
+		objects["Machine "+machine.Name] = true
 
 		for _, ref := range []clusterv1.ContractVersionedObjectReference{machine.Spec.Bootstrap.ConfigRef, machine.Spec.InfrastructureRef} {
-			own[ref.Kind+" "+ref.Name] = true
+			objects[ref.Kind+" "+ref.Name] = true
 		}
 
-		own["MachineDeployment "+machine.Labels[clusterv1.MachineDeploymentNameLabel]] = true
-		own["MachineSet "+machine.Labels[clusterv1.MachineSetNameLabel]] = true
-		own["TalosHost "+machine.Labels[infrastructurev1.HostLabel]] = true
+		objects["MachineDeployment "+machine.Labels[clusterv1.MachineDeploymentNameLabel]] = true
+		objects["MachineSet "+machine.Labels[clusterv1.MachineSetNameLabel]] = true
+		objects["TalosHost "+machine.Labels[infrastructurev1.HostLabel]] = true
 	}
 
 	for _, each := range r.Storages(r.cluster.Namespace) {
-		own["TalosStorage "+each.Name], _ = targeting.Cluster(each.Spec.ClusterTargeting, each.Namespace, r.cluster) // An invalid selector selects nothing.
+		objects["TalosStorage "+each.Name], _ = targeting.Cluster(each.Spec.ClusterTargeting, each.Namespace, r.cluster) // An invalid selector selects nothing.
 	}
 
-	return own
+	return objects
 }
 
 func lastSeen(event *corev1.Event) time.Time {

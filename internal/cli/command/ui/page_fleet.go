@@ -62,7 +62,7 @@ type clusterSummary struct {
 	Notices  []fleet.Notice
 }
 
-// Overshadows reports whether the plan is held up by a node that is neither moving nor next.
+// Overshadows reports whether the plan's status is not shown by a moving node or the next one, and needs its own line.
 func (s clusterSummary) Overshadows() bool {
 	urgent := planStatus(s.Plan.Reason)
 	shown := slices.ContainsFunc(s.Moving, func(row nodeRow) bool { return row.Status == urgent }) || (s.Next != nil && s.Next.Status == urgent)
@@ -117,7 +117,7 @@ func (s *server) fleetPage(r *request) page {
 	return page{Template: "fleet", Title: "Fleet", View: view}
 }
 
-// findingViews shortens the list of machines, which may name a thousand.
+// findingViews formats findings for a page. It shortens their lists of machines, which may have a thousand names.
 func findingViews(findings []*analysis.Finding) []findingView {
 	return xslices.Map(findings, func(each *analysis.Finding) findingView {
 		finding := *each
@@ -134,11 +134,11 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 	state := plan.State(plan.cluster)
 	summary := clusterSummary{
 		Name: cluster.Name, Namespace: cluster.Namespace, URL: clusterURL(cluster), Plan: plan.Plan, Notices: plan.notices,
-		Talos: talosChange(r, plan), Kubernetes: kubernetesChange(r, plan), Status: clusterStatus(plan, state).unless(plan.outdated),
+		Talos: talosChange(r, plan), Kubernetes: kubernetesChange(r, plan), Status: clusterStatus(plan, state).unknownIf(plan.outdated),
 		Headline: plan.Headline(), Remark: plan.Remark(), RemarkTone: toneInfo, Watch: plan.Watch(time.Now()),
 	}
 
-	// Something other than the nodes decides the state.
+	// The messages differ if something other than the nodes decides the state.
 	if state.Message != summary.Headline {
 		summary.Remark = cmp.Or(summary.Remark, state.Message)
 		summary.RemarkTone = summary.Status.Tone
@@ -200,7 +200,7 @@ func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 	return classStatus(state.State, state.Reason)
 }
 
-// talosChange returns the oldest version that a node runs and the nodes' targets. Without a plan, it has the spec's.
+// talosChange returns the oldest running Talos version and the targets, or else the TalosClusterConfig's version.
 func talosChange(r *request, plan clusterPlan) change {
 	if config := r.Set.ClusterConfigOf(plan.cluster); config != nil && plan.TalosVersion == "" {
 		return r.change("", config.Spec.Talos.Version)
@@ -211,7 +211,7 @@ func talosChange(r *request, plan clusterPlan) change {
 	return newChange(plan.TalosVersion, targetsOf(changes))
 }
 
-// kubernetesChange is the same for kubelets.
+// kubernetesChange returns the oldest running kubelet version and the targets, or else the control plane's version.
 func kubernetesChange(r *request, plan clusterPlan) change {
 	var running []version.Kubernetes
 
@@ -230,7 +230,7 @@ func kubernetesChange(r *request, plan clusterPlan) change {
 	return r.change("", cmp.Or(r.ControlPlane(plan.cluster), &controlplanev1.TalosControlPlane{}).Spec.Version)
 }
 
-// hostRows puts hosts with a problem first.
+// hostRows returns a row for each TalosHost, with those that are not ready first.
 func hostRows(r *request) []hostRow {
 	var failing, others []hostRow
 

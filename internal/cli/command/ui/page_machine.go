@@ -142,7 +142,7 @@ func (m machine) facts(r *request, explained explanation, plan clusterPlan) []fa
 		facts = append(facts, fact{Label: "Template of", Value: m.subject.Owner().String()}, fact{Label: "Kubernetes", Value: m.subject.Machine.KubernetesVersion})
 	}
 
-	return knownFacts(append(facts, fact{Label: "Config contract", Value: explained.contract})...)
+	return nonEmptyFacts(append(facts, fact{Label: "Config contract", Value: explained.contract})...)
 }
 
 // conditions returns those of the Machine, and of the objects that prepare its node.

@@ -74,7 +74,7 @@ func (v *sourceView) is(origin analysis.Origin) bool {
 	return origin.Kind == v.Kind && origin.Name == v.Name
 }
 
-// add adds the object's last setting of a value, if it has any.
+// add lists a config value if the page's object has set it, with whether it is in effect, overridden or in conflict.
 func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warnings []string) {
 	origin := value.SetBy
 	each := contribution{ID: shown.ID, Document: value.Document, Path: value.Path, setting: shown.setting}
@@ -110,7 +110,7 @@ func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warning
 // conflictWarning captures the legacy field of a warning about a setting in both forms.
 var conflictWarning = regexp.MustCompile(` (/machine/\S+): .*` + string(rules.ConflictingForms))
 
-// conflictOf returns the warning about a legacy value that a document also sets, or "". Only the node combines the two.
+// conflictOf returns the warning that a legacy field's setting is also in a separate document, or "" if there is none.
 func conflictOf(value analysis.ExplainedValue, warnings []string) string {
 	for _, warning := range warnings {
 		if found := conflictWarning.FindStringSubmatch(warning); found != nil && value.Document == merge.LegacyKind && strings.HasPrefix(value.Path+"/", found[1]+"/") {
@@ -132,7 +132,7 @@ func patchFacts(patch *bootstrapv1.TalosConfigPatch) []fact {
 		return strings.Replace(metav1.FormatLabelSelector(s), "<none>", "all", 1)
 	}
 
-	return knownFacts(
+	return nonEmptyFacts(
 		fact{Label: "Namespace", Value: patch.Namespace}, fact{Label: "Layer", Value: string(spec.Layer)}, fact{Label: "Role", Value: string(spec.Role)},
 		fact{Label: "Priority", Value: strconv.Itoa(int(ptr.Deref(spec.Priority, 0)))}, fact{Label: "Cluster", Value: spec.ClusterName},
 		fact{Label: "Cluster selector", Value: selector(spec.ClusterSelector)}, fact{Label: "Machine selector", Value: selector(spec.MachineSelector)},

@@ -191,8 +191,8 @@ func (v *storageView) volumeRow(volume *longhorn.VolumeOverview, column map[stri
 
 	for _, replica := range volume.Replicas {
 		doubted := slices.Contains(v.doubted, replica.Node)
-		health := healthStatus(replica.Health).unless(doubted)
-		row.Status = row.Status.unless(doubted)
+		health := healthStatus(replica.Health).unknownIf(doubted)
+		row.Status = row.Status.unknownIf(doubted)
 
 		if i, shown := column[replica.Node]; shown {
 			row.Cells[i] = append(row.Cells[i], health)
@@ -222,10 +222,10 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 
 	slices.Sort(operated)
 
-	known := state.Nodes()
+	clusterNodes := state.Nodes()
 	outdated := r.Set.Live && slices.ContainsFunc(v.Notices, func(notice fleet.Notice) bool { return notice.Kind != fleet.Note })
 
-	// Nobody should reboot a node on the strength of old volumes or of the wrong policy.
+	// A verdict from outdated volumes or an outdated policy could wrongly call a reboot safe.
 	if outdated {
 		state = longhorn.Incomplete("Needs current data")
 	}
@@ -233,15 +233,15 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 	machines := r.MachinesOf(r.cluster)
 	storages := r.Storages(r.cluster.Namespace)
 	rows := make([]storageNode, len(nodes))
-	machineNodes := xslices.Map(machines, func(m *clusterv1.Machine) string { return nodelookup.Of(m, nil, nil).Find(known) })
+	machineNodes := xslices.Map(machines, func(m *clusterv1.Machine) string { return nodelookup.Of(m, nil, nil).Find(clusterNodes) })
 
 	// A selector needs the labels of a Machine, which files seldom contain.
 	policyUnknown := slices.ContainsFunc(storages, func(s bootstrapv1.TalosStorage) bool { return s.Spec.MachineSelector != nil })
 
 	for i, node := range nodes {
-		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node).unless(outdated || slices.Contains(v.doubted, node.Name))}
+		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node).unknownIf(outdated || slices.Contains(v.doubted, node.Name))}
 		machine := &clusterv1.Machine{}
-		own := state
+		nodeState := state
 		request := shared
 
 		if j := slices.Index(machineNodes, node.Name); j >= 0 {
@@ -251,7 +251,7 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 
 		governing, err := storage.Select(r.cluster, storages, machine.Labels)
 		if err != nil {
-			own = longhorn.Incomplete(err.Error())
+			nodeState = longhorn.Incomplete(err.Error())
 		}
 
 		request.Node = node.Name
@@ -259,15 +259,15 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 		request = request.WithAnnotations(machine.Annotations)
 		rows[i].request = request
 		byDefault := policyUnknown && machine.Name == ""
-		rows[i].Reboot = newVerdictView(v.doubted.Evaluate(own.Reboot, request), operated).qualified(request.Policy.Reboot.Strategy, byDefault)
-		rows[i].Delete = newVerdictView(v.doubted.Evaluate(own.Delete, request), operated).qualified(request.Policy.Delete.Strategy, byDefault)
+		rows[i].Reboot = newVerdictView(v.doubted.Evaluate(nodeState.Reboot, request), operated).qualified(request.Policy.Reboot.Strategy, byDefault)
+		rows[i].Delete = newVerdictView(v.doubted.Evaluate(nodeState.Delete, request), operated).qualified(request.Policy.Delete.Strategy, byDefault)
 		rows[i].markUnchecked(&v.tcp.Spec.NodeOperations, governing != nil)
 	}
 
 	return rows
 }
 
-// qualified marks a verdict that no check has produced, or that may have used the wrong policy.
+// qualified returns "Not checked" for the strategy None, and else notes if the verdict assumed the default policy.
 func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPolicy bool) verdictView {
 	switch {
 	case strategy == bootstrapv1.StorageStrategyNone:
@@ -283,7 +283,7 @@ func lacksData(notice fleet.Notice) bool {
 	return notice.Kind == fleet.Unavailable || notice.Kind == fleet.Loading
 }
 
-// newVerdictView gives no advice while an operation runs, which cordons nodes and degrades volumes for a while.
+// newVerdictView formats a verdict. If Machines are being operated on, that may be what blocks, so it advises waiting.
 func newVerdictView(verdict storage.Verdict, operated []string) verdictView {
 	view := verdictView{Status: verdictStatus(verdict)}
 

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// fillFromMachines lists the nodes of a cluster that has no Longhorn to name them.
+// fillFromMachines takes the page's nodes from the Machines, for a cluster without Longhorn.
 func (v *storageView) fillFromMachines(r *request, state *longhorn.State) {
 	var nodes []longhorn.NodeOverview
 
@@ -28,7 +28,7 @@ func (v *storageView) fillFromMachines(r *request, state *longhorn.State) {
 	v.Nodes = v.evaluate(r, state, nodes)
 }
 
-// markUnchecked reports the checks that are off. A TalosStorage keeps Longhorn's check of a deletion on.
+// markUnchecked shows which checks are off. With a TalosStorage, Longhorn checks deletions despite storageSafety Off.
 func (n *storageNode) markUnchecked(spec *controlplanev1.NodeOperationsSpec, hasTalosStorage bool) {
 	if spec.StorageSafety == controlplanev1.StorageSafetyOff {
 		n.Reboot = verdictView{statusUnchecked, "storageSafety is Off"}

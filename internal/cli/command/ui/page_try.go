@@ -28,7 +28,7 @@ func (s *server) documentSchema() *apiextensions.JSONSchemaProps {
 	return s.Rules.Schema(bootstrapv1.GroupVersion.WithKind(fleet.KindPatch)).Properties["spec"].Properties["documents"].Items.Schema
 }
 
-// kindSchema returns nil for an unknown kind.
+// kindSchema returns the schema of a Talos document kind in a TalosConfigPatch, or nil for an unknown kind.
 func (s *server) kindSchema(kind string) *apiextensions.JSONSchemaProps {
 	if schema, ok := s.documentSchema().Properties[machineconfigv1alpha1.DocumentKind(kind).FieldName()]; ok {
 		return &schema

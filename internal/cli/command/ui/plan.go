@@ -66,7 +66,8 @@ func readPlan(r *request, cluster *clusterv1.Cluster) clusterPlan {
 	return plan
 }
 
-// queueKubernetesUpgrades corrects the rows of Machines that Cluster API, which updates one at a time, has yet to edit.
+// queueKubernetesUpgrades marks a node as queued if the plan calls it up to date but its owner has a newer Kubernetes
+// version. Cluster API edits one Machine at a time, so the plan does not know of that upgrade yet.
 func (p clusterPlan) queueKubernetesUpgrades() {
 	for i := range p.Nodes {
 		row := &p.Nodes[i]
@@ -87,7 +88,7 @@ func (p clusterPlan) queueKubernetesUpgrades() {
 	}
 }
 
-// unhealthy relies on the only message of a row that is up to date, which is why its node is unhealthy.
+// unhealthy reports whether an up-to-date row's node is unhealthy, which is the only case in which it has a message.
 func unhealthy(row schedule.Row) bool {
 	return row.Reason == controlplanev1.PlanUpToDateReason && row.Message != ""
 }
@@ -146,7 +147,7 @@ func newChange(from, to string) change {
 	return change{from, to}
 }
 
-// change shows the target alone for files, in which nothing runs.
+// change returns the change between two versions. Files have no running version, so the target replaces an empty from.
 func (r *request) change(from, to string) change {
 	if !r.Set.Live {
 		from = cmp.Or(from, to)

@@ -45,8 +45,8 @@ var (
 	statusUnknown   = status{toneUnknown, "Unknown"}
 )
 
-// unless returns Unknown in place of a green status that may be out of date.
-func (s status) unless(outdated bool) status {
+// unknownIf returns Unknown in place of an OK status if the data is outdated. It keeps every other status.
+func (s status) unknownIf(outdated bool) status {
 	if outdated && s.Tone == toneOK {
 		return statusUnknown
 	}
@@ -84,7 +84,7 @@ var activities = []string{
 	clusterv1.ScalingUpCondition, clusterv1.ScalingDownCondition, clusterv1.RemediatingCondition,
 }
 
-// conditionStatus treats every other false condition as a failure, even informational ones such as ExtensionsPresent.
+// conditionStatus returns a condition's badge. False is a failure, except for activities, Paused and UpToDate.
 func conditionStatus(condition metav1.Condition) status {
 	isTrue := condition.Status == metav1.ConditionTrue
 	isActivity := slices.Contains(activities, condition.Type)

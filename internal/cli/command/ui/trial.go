@@ -128,7 +128,7 @@ func (t *trial) run() {
 	}
 }
 
-// admit runs the checks of the webhook.
+// admit adds the errors that the TalosConfigPatch webhook would report to the view.
 func (t *trial) admit(patch *bootstrapv1.TalosConfigPatch) {
 	report := validation.TalosConfigPatch(patch)
 
@@ -152,7 +152,7 @@ func (t *trial) compare(patch *bootstrapv1.TalosConfigPatch) {
 	t.view.Notices = slices.Concat(t.Notices(fleet.ConfigKinds...), notices, t.view.Notices)
 
 	after := *before
-	after.TalosConfigPatches = replaced(before.TalosConfigPatches, patch)
+	after.TalosConfigPatches = withReplacement(before.TalosConfigPatches, patch)
 
 	if len(after.TalosConfigPatches) == len(before.TalosConfigPatches) {
 		t.note("TalosConfigPatch %s exists, so the preview replaces it", patch.Name)
@@ -162,11 +162,11 @@ func (t *trial) compare(patch *bootstrapv1.TalosConfigPatch) {
 		stored := t.secret.DeepCopy()
 		manifest.MergeStringData(stored)
 
-		after.Secrets = replaced(before.Secrets, stored)
+		after.Secrets = withReplacement(before.Secrets, stored)
 	}
 
 	if t.configMap != nil {
-		after.ConfigMaps = replaced(before.ConfigMaps, t.configMap)
+		after.ConfigMaps = withReplacement(before.ConfigMaps, t.configMap)
 	}
 
 	result := compareSets(before, &after, t.cluster)
@@ -179,19 +179,19 @@ func (t *trial) compare(patch *bootstrapv1.TalosConfigPatch) {
 	}
 }
 
-// replaced returns the objects with one added, in place of any of the same name.
-func replaced[T metav1.Object](objects []T, object T) []T {
+// withReplacement returns the objects with one added, in place of any of the same name.
+func withReplacement[T metav1.Object](objects []T, object T) []T {
 	return append(slices.DeleteFunc(slices.Clone(objects), func(other T) bool {
 		return other.GetName() == object.GetName() && other.GetNamespace() == object.GetNamespace()
 	}), object)
 }
 
 func (t *trial) addFindings(patch *bootstrapv1.TalosConfigPatch, findings []*analysis.Finding) {
-	own := manifest.RefTo(fleet.KindPatch, patch)
+	patchRef := manifest.RefTo(fleet.KindPatch, patch)
 
 	for i, shown := range findingViews(findings) {
 		finding := findings[i]
-		if finding.Object == nil || *finding.Object != own {
+		if finding.Object == nil || *finding.Object != patchRef {
 			t.add(problem{Status: shown.Status, Message: shown.Text})
 
 			continue

@@ -84,11 +84,11 @@ func withOnlyMachines(set *manifest.Set, subjects []*inventory.Subject) *manifes
 	configs := sets.New(xslices.Map(subjects, func(s *inventory.Subject) *bootstrapv1.TalosConfig { return s.TalosConfig })...)
 	hosts := sets.New(xslices.Map(subjects, func(s *inventory.Subject) *infrastructurev1.TalosHost { return s.Host(set) })...)
 
-	own := *set
-	own.TalosConfigs = xslices.Filter(set.TalosConfigs, configs.Has)
-	own.TalosHosts = xslices.Filter(set.TalosHosts, hosts.Has)
+	filtered := *set
+	filtered.TalosConfigs = xslices.Filter(set.TalosConfigs, configs.Has)
+	filtered.TalosHosts = xslices.Filter(set.TalosHosts, hosts.Has)
 
-	return &own
+	return &filtered
 }
 
 func subjectsIn(set *manifest.Set, cluster *clusterv1.Cluster) []*inventory.Subject {
@@ -97,7 +97,7 @@ func subjectsIn(set *manifest.Set, cluster *clusterv1.Cluster) []*inventory.Subj
 	return fleet.SubjectsOf(subjects, cluster)
 }
 
-// groupIdentical groups the machines that differ only in their names, by the first of each group.
+// groupIdentical groups the machines that differ only in their names. A group's key is the Ref of its first machine.
 func groupIdentical(subjects []*inventory.Subject) map[manifest.Ref][]*inventory.Subject {
 	groups := map[manifest.Ref][]*inventory.Subject{}
 	firsts := map[string]manifest.Ref{}
@@ -127,7 +127,7 @@ func groupIdentical(subjects []*inventory.Subject) map[manifest.Ref][]*inventory
 	return groups
 }
 
-// touchesName reports whether the result for a group's first machine may differ from those for the others.
+// touchesName reports whether the result for a group's first machine mentions its name, and so may not fit the others.
 func (c comparison) touchesName(diff analysis.MachineDiff, group []*inventory.Subject) bool {
 	if len(group) < 2 {
 		return false

@@ -67,7 +67,7 @@ func TestGroupingIdenticalMachinesDoesNotChangeTheDiff(t *testing.T) {
 		g.Expect(yaml.UnmarshalStrict([]byte("{metadata: {name: p, namespace: default}, spec: {layer: Machine, clusterName: demo, "+spec+"}}"), patch)).To(Succeed())
 
 		after := *before
-		after.TalosConfigPatches = replaced(before.TalosConfigPatches, patch)
+		after.TalosConfigPatches = withReplacement(before.TalosConfigPatches, patch)
 
 		each := compareEach(before, &after, cluster, func(*inventory.Subject) bool { return true })
 		g.Expect(each.diffs).To(HaveLen(8))

@@ -87,7 +87,7 @@ func (t *trial) read() *bootstrapv1.TalosConfigPatch {
 	return patch
 }
 
-// readTarget returns a patch without documents.
+// readTarget builds a patch without documents from the form's name, layer, priority and selector, and records errors.
 func (t *trial) readTarget() *bootstrapv1.TalosConfigPatch {
 	value := func(input string) string { return strings.TrimSpace(t.PostForm.Get(input)) }
 
@@ -185,7 +185,7 @@ func (t *trial) readPasted(patch *bootstrapv1.TalosConfigPatch) {
 		found, _ := result.Find(path)
 
 		if tokens := yamlsyntax.PathTokens(path); pointer != "" && len(tokens) == 3 && tokens[1] == "documents" {
-			index, _ := strconv.Atoi(tokens[2]) // Anything else is the first document.
+			index, _ := strconv.Atoi(tokens[2]) // An invalid index selects the first document.
 			found, _ = result.FindField(index, pointer)
 		}
 

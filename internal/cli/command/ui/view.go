@@ -27,7 +27,7 @@ var templateFuncs = template.FuncMap{
 	"notices": shownNotices,
 }
 
-// ago has no seconds, so that a panel does not change with every update.
+// ago formats the time since t. It omits seconds, so that a panel does not change with every update.
 func ago(t time.Time) string {
 	if elapsed := time.Since(t); elapsed >= time.Minute {
 		return duration.ShortHumanDuration(elapsed) + " ago"
@@ -53,7 +53,7 @@ func shownNotices(notices []fleet.Notice) []noticeView {
 		return noticeView{notice, status{noticeTones[notice.Kind], string(notice.Kind)}}
 	})
 
-	if rest := len(shown) - maxNotices; rest > 1 {
+	if rest := len(shown) - maxNotices; rest > 1 { // A summary of one notice would save no line.
 		shown = shown[:maxNotices+1]
 		shown[maxNotices].Message = fmt.Sprintf("%d more reads have problems", rest)
 	}
@@ -71,7 +71,7 @@ type pager struct {
 }
 
 func paginate[T any](r *request, param string, items []T, size int) ([]T, pager) {
-	number, _ := strconv.Atoi(r.query(param)) // Anything else is the first page.
+	number, _ := strconv.Atoi(r.query(param)) // An invalid number selects the first page.
 	number = max(1, min(number, (len(items)+size-1)/size))
 
 	start := (number - 1) * size
@@ -103,6 +103,6 @@ func matches(search string, texts ...string) bool {
 
 type fact struct{ Label, Value string }
 
-func knownFacts(facts ...fact) []fact {
+func nonEmptyFacts(facts ...fact) []fact {
 	return slices.DeleteFunc(facts, func(f fact) bool { return f.Value == "" })
 }

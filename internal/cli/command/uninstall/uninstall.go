@@ -32,7 +32,7 @@ type Options struct {
 
 // Run removes the hooks in a management cluster, and prints each change.
 func (o *Options) Run(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
-	// This goes first, because Machines cannot be changed while Cluster API's webhooks are down.
+	// Unregister first: an unreachable extension stops Cluster API's webhooks, without which no Machine can be changed.
 	if o.AllNamespaces && o.Cluster == "" {
 		if err := o.unregisterExtension(ctx, c, out); err != nil {
 			return err

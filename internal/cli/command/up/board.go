@@ -46,7 +46,7 @@ type row struct {
 	since, detailSince time.Time
 }
 
-// update replaces the rows. A host that was being removed and is gone keeps a row.
+// update replaces the rows, and keeps the start time of unchanged steps. A removed host stays as a "Removed" row.
 func (b *board) update(current progress, now time.Time) {
 	previous := xslices.ToMap(b.rows, func(r row) (string, row) { return r.name, r })
 	moving := len(current.with(working)) > 0
@@ -80,8 +80,9 @@ func (b *board) update(current progress, now time.Time) {
 	b.rows = rows
 }
 
-// showsDetail reports whether a line that has lasted for some time shows its detail. Facts appear at once, unless the
-// node only waits for its turn. Advice waits for a while, and for other nodes to stop making progress.
+// showsDetail reports whether to print a line's detail after its step has lasted that long. A factual detail appears at
+// once, unless the node is queued behind others. Advice appears after a delay, and mostly once no other node
+// progresses.
 func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
 	switch {
 	case l.queued && othersMove:
@@ -118,7 +119,7 @@ func (b *board) omitDetails(lines progress) {
 	}
 }
 
-// remaining counts the nodes that have yet to get their turn, for the line of one that has it.
+// remaining returns a suffix such as ", 2 more nodes to go" for the nodes that still await their operation, or "".
 func (b *board) remaining() string {
 	if count := len(xslices.Filter(b.rows, func(r row) bool { return !r.pool && !r.operating && r.activity != done })); count > 0 {
 		return ", " + prose.Plural(count, "more node") + " to go"
@@ -158,7 +159,7 @@ func (b *board) unloggedLines(now time.Time) progress {
 	return lines
 }
 
-// blockedFor reports whether only the user can get the cluster further, and nothing has changed for the period.
+// blockedFor reports whether a row is blocked or down, none is working, and no step has changed for the period.
 func (b *board) blockedFor(period time.Duration, now time.Time) bool {
 	if slices.ContainsFunc(b.rows, func(r row) bool { return r.activity == working || now.Sub(r.since) < period }) {
 		return false

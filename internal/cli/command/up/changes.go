@@ -78,11 +78,11 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 	return c, c.addRemaining(ctx, r.reader, notInFolder)
 }
 
-// addRemaining keeps track of the objects that have left the folder but still exist. Unless they are marked Keep, they
-// can be pruned.
+// addRemaining records the objects that an earlier run applied, that are no longer in the folder and that still exist.
+// Those not marked Keep become candidates for pruning.
 func (c *changes) addRemaining(ctx context.Context, reader client.Reader, remaining []local.Entry) error {
 	for _, entry := range remaining {
-		// An earlier release served more kinds.
+		// The entry may be of a kind that only an earlier release served.
 		if err := c.read(ctx, reader, entry); err != nil && !errors.Is(err, errUnserved) {
 			return err
 		}
@@ -158,7 +158,7 @@ func (r *run) apply(ctx context.Context, each object, options ...client.ApplyOpt
 	return result, nil
 }
 
-// store records the objects before it applies them, so that none is forgotten after an interruption.
+// store applies the changed objects. It first records them in the state, so that an interruption forgets none.
 func (r *run) store(ctx context.Context, c *changes) error {
 	r.recordFolder(ctx, c)
 
@@ -188,10 +188,10 @@ func (r *run) store(ctx context.Context, c *changes) error {
 	return r.State.Save()
 }
 
-// pruneStages returns the objects to delete first, and those to delete once the cluster has settled. Machines go first,
-// because they need their patches and their TalosStorage until they are evacuated.
-func pruneStages(left []local.Entry) (first, later []local.Entry) {
-	for _, entry := range left {
+// pruneStages splits the objects to prune into two batches. Machines, MachineDeployments and hosts come first, because
+// a Machine needs its patches and its TalosStorage until it is evacuated. Without any, all objects are in the first.
+func pruneStages(removed []local.Entry) (first, later []local.Entry) {
+	for _, entry := range removed {
 		if slices.Contains([]string{machineconfig.KindMachine, kindDeployment, kindHost}, entry.Kind) {
 			first = append(first, entry)
 		} else {

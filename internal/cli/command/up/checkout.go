@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// checkAge refuses a folder that is older than the applied one. It returns the objects for which it cannot tell.
+// checkAge rejects a folder that would revert edits of the last applied one, unless --revert is set. It returns the
+// objects that differ if the history cannot tell which version is newer.
 func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
 	history := r.State.AppliedHistory()
 	folder := r.checkout()
@@ -34,7 +35,7 @@ func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
 	return missing.Conflicting, nil
 }
 
-// recordFolder makes the folder the applied one. The caller saves the state.
+// recordFolder records the folder in the state as the last applied one. The caller saves the state.
 func (r *run) recordFolder(ctx context.Context, c *changes) {
 	history := r.State.AppliedHistory()
 	history.Record(r.checkout(), checkout.Directory(r.Folder.Path).Origin(ctx))

@@ -27,7 +27,7 @@ const nodeTimeout = 30 * time.Second
 // Inspector describes the host at an address, if it is in maintenance mode.
 type Inspector func(ctx context.Context, address string) hosts.Node
 
-// checkNew runs while the state has no cluster. The hosts must then be new too, unless the folder adopts them.
+// checkNew verifies that a first run can start: all hosts must be in maintenance mode, unless the folder adopts them.
 func (o Options) checkNew(ctx context.Context) error {
 	if o.Folder.adopted() {
 		return o.checkAdoption()
@@ -78,7 +78,7 @@ func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.
 	return found
 }
 
-// addInstalls adds the disks of hosts that are in maintenance mode now. Consent for other hosts is requested later.
+// addInstalls adds the disks that installs will erase to the preview, for the hosts that are in maintenance mode now.
 func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 	all := xslices.Map(p.installs, func(subject *inventory.Subject) *infrastructurev1.TalosHost { return subject.Host(p.after) })
 	renderer := inventory.NewPreviewRenderer(p.after)
@@ -112,14 +112,14 @@ func (o Options) checkOwnership(now snapshot) error {
 	case now.cluster == nil && o.State.Created:
 		return refusef("Cluster %s was moved to another management cluster, or deleted: apply the folder there with kubectl. "+
 			"To start again from hosts in maintenance mode or with adopt, delete %s", name, o.State.Dir)
-	case now.cluster != nil && o.pausedElsewhere(now) && !o.Watch:
+	case now.cluster != nil && o.pausedByThirdParty(now) && !o.Watch:
 		return refusef("Cluster %s is paused, as by an unfinished clusterctl move: run with --watch, and then repeat the move or unpause the Cluster", name)
 	default:
 		return nil
 	}
 }
 
-func (o Options) pausedElsewhere(now snapshot) bool {
+func (o Options) pausedByThirdParty(now snapshot) bool {
 	_, pausedByIchor := now.cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
 
 	return ptr.Deref(now.cluster.Spec.Paused, false) && o.Folder.Cluster.Spec.Paused == nil && !pausedByIchor
@@ -127,10 +127,10 @@ func (o Options) pausedElsewhere(now snapshot) bool {
 
 // isMovingOrDeleting reports whether applying the folder could recreate objects that a move or a deletion has removed.
 func (o Options) isMovingOrDeleting(now snapshot) bool {
-	return now.cluster != nil && (o.pausedElsewhere(now) || now.deleting())
+	return now.cluster != nil && (o.pausedByThirdParty(now) || now.deleting())
 }
 
-// compareWithNodes is diffNodes with a note about the nodes that it leaves out.
+// compareWithNodes returns each node's pending changes, and prints a note if some nodes could not be checked.
 func (r *run) compareWithNodes(ctx context.Context, now snapshot) []analysis.MachineDiff {
 	diffs := r.diffNodes(ctx, now)
 

@@ -55,7 +55,7 @@ func (s snapshot) stoppedMachine() (*clusterv1.Machine, nodeops.State) {
 	return nil, nodeops.State{}
 }
 
-// remedies lists the ways out of a failure, the least destructive first. A stuck node's status line names its own.
+// remedies lists what the user can do after a failure, safest first. A stuck node's status line has its own advice.
 func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 	up := prose.ShellWords("clusterctl-ichor", "up", f.run.Folder.Path)
 	if state.Record.Stuck {
@@ -122,7 +122,7 @@ func (f *follower) originsOfTrial(ctx context.Context, m *clusterv1.Machine, tri
 	return nil
 }
 
-// describeOrigins leaves out the objects that controllers create.
+// describeOrigins names the objects behind a change, with their files. It omits generated Machines and TalosConfigs.
 func (f *Folder) describeOrigins(origins []manifest.Ref) string {
 	var names []string
 

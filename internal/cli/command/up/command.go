@@ -99,7 +99,7 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 		return err
 	}
 
-	// A state already has the secrets, and reading the file may ask for a passphrase.
+	// A first run starts over with the secrets file beside the folder. Later runs skip it: it may need a passphrase.
 	if beside := secretsfile.Beside(directory); o.SecretsFile == "" && !o.State.Created && isFile(beside) {
 		o.SecretsFile = beside
 
@@ -109,7 +109,7 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 	return nil
 }
 
-// withoutStored omits findings about a missing object that a run has stored from the secrets file. state may be nil.
+// withoutStored drops "object is missing" findings if an earlier run has stored that object. state may be nil.
 func withoutStored(findings []*analysis.Finding, state *local.State) []*analysis.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(finding *analysis.Finding) bool {
 		return state != nil && slices.ContainsFunc(state.Objects, func(entry local.Entry) bool { return entry.Keep && entry.Ref == finding.Absent })
@@ -122,7 +122,7 @@ func isFile(name string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// newSession names this computer by its user and its host name, as far as they are known.
+// newSession returns a session for sharing the state, named after this computer's host name and user if they are known.
 func newSession(state *local.State, cluster *clusterv1.Cluster, key *statekey.Key, out io.Writer) *share.Session {
 	host, _ := os.Hostname()
 	name := fmt.Sprintf("up on %s (%s)", cmp.Or(host, "a computer"), cmp.Or(os.Getenv("USER"), state.Dir))

@@ -34,8 +34,8 @@ type Connection struct {
 	Writes, Cancels bool
 }
 
-// Run calls run with the path of the management cluster's kubeconfig. It starts the API server unless another process
-// has locked the state. If run writes or needs the managers, that process must be up.
+// Run calls run with the path of the management cluster's kubeconfig. It starts the API server, or uses that of the
+// process that has locked the state. To write or to use the managers, that process must be the up command.
 func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error) error {
 	cluster, state, err := c.findState()
 	if err != nil {
@@ -86,7 +86,7 @@ func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 	return cluster, state, err
 }
 
-// runWithoutManagers starts only the API server. Controllers could resume an operation that nobody follows.
+// runWithoutManagers calls run with the API server but no controllers, which could resume an operation unattended.
 func (c *Connection) runWithoutManagers(ctx context.Context, state *local.State, cluster *clusterv1.Cluster, run func() error) (err error) {
 	if c.NeedsManagers {
 		return fmt.Errorf("this command needs the controllers: first run '%s' in another terminal", prose.ShellWords("clusterctl-ichor", "up", c.Directory, "--watch"))

@@ -20,7 +20,7 @@ func (o Options) usage() string {
 		o.State.Path(local.KubeconfigFile), o.validity(local.KubeconfigFile), o.State.Path(local.TalosconfigFile), o.validity(local.TalosconfigFile))
 }
 
-// validity returns a comment for the line that names a credentials file.
+// validity returns a shell comment with the expiry date of a credentials file, or "" if that is unknown.
 func (o Options) validity(file string) string {
 	if expiry := o.expiry(file); !expiry.IsZero() {
 		return "  # expires on " + expiry.Local().Format(time.DateOnly)

@@ -120,7 +120,7 @@ func changeOf(name string, before, after snapshot) string {
 	}
 }
 
-// upgradesOf names the versions that are new on a Machine that has stayed.
+// upgradesOf names the Talos and Kubernetes versions to which a Machine was upgraded in place, or returns "".
 func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string) string {
 	var upgrades []string
 
@@ -128,7 +128,7 @@ func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string
 		upgrades = append(upgrades, "Talos "+talosAfter)
 	}
 
-	// An earlier run may have set the version of a Machine whose kubelet only this one has upgraded.
+	// An earlier run may have changed spec.version, while the kubelet was only upgraded during this run.
 	old, now := before.Status.NodeInfo, after.Status.NodeInfo
 	newKubelet := old != nil && now != nil && old.KubeletVersion != now.KubeletVersion
 

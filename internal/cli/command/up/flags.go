@@ -22,7 +22,7 @@ func (o Options) managerFlags() local.ManagerFlags {
 	return flags
 }
 
-// checkFlags finds what would otherwise end a run after it has stored the folder.
+// checkFlags rejects invalid flags, including the managers', before the run stores the folder.
 func (o Options) checkFlags(ctx context.Context) error {
 	if o.Timeout <= 0 && !o.Watch && !o.DryRun {
 		return fmt.Errorf("--timeout is %s: set a positive duration, such as 30m", o.Timeout)

@@ -64,7 +64,7 @@ func ClusterOf(path string, set *manifest.Set) (*clusterv1.Cluster, error) {
 	return set.Clusters[0], nil
 }
 
-// NewFolder checks that a valid set describes one cluster. The objects of secretsFile stay when a later run lacks it.
+// NewFolder checks that a valid set describes one cluster on hosts. Objects from secretsFile are never pruned.
 func NewFolder(path, secretsFile string, set *manifest.Set) (*Folder, error) {
 	cluster, err := ClusterOf(path, set)
 	if err != nil {
@@ -108,7 +108,7 @@ func checkApplicable(object *manifest.Object) error {
 	}
 }
 
-// StateKeyIn returns nil if the manifests have no readable key for the Cluster.
+// StateKeyIn returns the Cluster's state key from the manifests, or nil if its Secret is missing or still encrypted.
 func StateKeyIn(set *manifest.Set, cluster *clusterv1.Cluster) (*statekey.Key, error) {
 	for _, each := range set.All() {
 		if each.Ref != (manifest.Ref{Kind: machineconfig.KindSecret, Namespace: cluster.Namespace, Name: statekey.Name(cluster.Name)}) || each.Encrypted() {
@@ -136,7 +136,7 @@ var applyOrder = map[string]int{kindNamespace: -2, machineconfig.KindCluster: -1
 
 func (f *Folder) adopted() bool { return f.controlPlane.Spec.Origin == controlplanev1.OriginAdopted }
 
-// hasControlPlaneMachines is true until the user deletes the file that an adoption applies once.
+// hasControlPlaneMachines reports whether the folder still has the control-plane Machines that adopt wrote.
 func (f *Folder) hasControlPlaneMachines() bool {
 	return slices.ContainsFunc(f.Set.Machines, util.IsControlPlaneMachine)
 }
@@ -153,12 +153,12 @@ func (f *Folder) hasSecretsBundle() bool {
 	return slices.ContainsFunc(f.Set.Secrets, func(secret *corev1.Secret) bool { return secret.Name == name })
 }
 
-// appliedOnce reports whether the TalosControlPlane owns the object once the adoption is complete.
+// appliedOnce reports whether an object is from adopt's file of control-plane Machines, which is applied only once.
 func appliedOnce(entry local.Entry) bool {
 	return filepath.Base(entry.File) == adopt.ControlPlaneMachinesFile
 }
 
-// mergeStringData writes a Secret as it is stored. Server-side apply could not remove a key of stringData again.
+// mergeStringData moves a Secret's stringData into data, because server-side apply cannot remove a stringData key.
 func mergeStringData(content *unstructured.Unstructured) {
 	values, _, _ := unstructured.NestedStringMap(content.Object, "stringData")
 	delete(content.Object, "stringData")

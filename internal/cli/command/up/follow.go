@@ -59,7 +59,7 @@ type follower struct {
 	complete bool
 }
 
-// follow returns once the cluster is up to date, or with a RefusalError if it is blocked.
+// follow shows progress until the cluster is up to date, or is blocked (a RefusalError). With forever, it keeps going.
 func (r *run) follow(ctx context.Context, forever bool) error {
 	f := &follower{run: r, started: time.Now(), changed: time.Now(), printed: map[string]string{}, forever: forever}
 	f.board.logged = map[string]line{}
@@ -96,7 +96,7 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 	}
 }
 
-// askForPending asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
+// askForPending prompts for the disruptions that the guard has rejected for lack of consent. The controllers retry.
 func (f *follower) askForPending(ctx context.Context) error {
 	wanted := f.run.guard.Wanted()
 	if len(wanted) == 0 {
@@ -225,8 +225,8 @@ func (f *follower) checkStalled(ctx context.Context) error {
 	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.run.Folder.Cluster.Name, f.run.Timeout, f.explain(ctx, f.last.pending()))
 }
 
-// showIfCurrent shows nothing that may be left from the previous run: any status before the first plan, and a failure
-// before the manager has assessed its node. It waits only so long for that, because the node may be unreachable.
+// showIfCurrent shows the board unless it may be left from the previous run: there is no new plan yet, or a failed node
+// is not assessed yet. It waits at most blockedPeriod for the latter, because the node may be unreachable.
 func (f *follower) showIfCurrent(s snapshot) {
 	unconfirmed := time.Since(f.started) < blockedPeriod && slices.ContainsFunc(s.plan.Nodes, func(row schedule.Row) bool {
 		return row.Reason == controlplanev1.OperationFailedReason && row.Current.Version == ""
@@ -277,7 +277,7 @@ func (f *follower) closeScreen() {
 	}
 }
 
-// print writes a line, unless it is the last one of that name.
+// print writes a line with the elapsed time, unless the text repeats the last one printed for that name.
 func (f *follower) print(name, text string) {
 	if f.printed[name] == text {
 		return

@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// interrupted reports what the run leaves behind. It reads that once the managers can no longer change it.
+// interrupted stops the managers after Ctrl-C, and returns an error that lists what is unfinished, or nil if nothing.
 func (f *follower) interrupted(ctx context.Context) error {
 	if f.complete {
 		return nil
@@ -61,7 +61,7 @@ func (s snapshot) leftovers(since time.Time) progress {
 		state := &states[i]
 		record := cmp.Or(state.History.DeferredCleanup, &state.Record)
 
-		for _, effect := range []string{configLeft(state, failed, since), imageLeft(state), cordonLeft(record)} {
+		for _, effect := range []string{configLeftover(state, failed, since), imageLeftover(state), cordonLeftover(record)} {
 			if effect != "" && hostsOf[effect] == nil {
 				effects = append(effects, effect)
 			}
@@ -73,7 +73,7 @@ func (s snapshot) leftovers(since time.Time) progress {
 	return xslices.Map(effects, func(effect string) line { return line{name: prose.Names(hostsOf[effect]), detail: effect} })
 }
 
-func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
+func configLeftover(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
 	record := &state.Record
 	trial := &state.History.Trial
 	notConfirmed := state.History.Postponed != nil || (state.History.Retries.Count > 0 && !record.Passed)
@@ -97,7 +97,7 @@ func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time
 	}
 }
 
-func imageLeft(state *nodeops.State) string {
+func imageLeftover(state *nodeops.State) string {
 	if installed := state.History.InstalledUpgrade; installed != nil && installed.Failed {
 		return "the next boot may start Talos " + installed.Work.Target.String()
 	} else if installed != nil {
@@ -111,8 +111,8 @@ func imageLeft(state *nodeops.State) string {
 	return ""
 }
 
-func cordonLeft(record *nodeops.Record) string {
-	switch record.Step { //nolint:exhaustive // The others come between the cordon and the uncordon.
+func cordonLeftover(record *nodeops.Record) string {
+	switch record.Step { //nolint:exhaustive // These steps run before the cordon or after the uncordon.
 	case nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepEvict, nodeops.StepAfterHook, nodeops.StepRetest, nodeops.StepCompare:
 		return ""
 	}

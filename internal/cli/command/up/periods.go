@@ -33,14 +33,14 @@ func (s snapshot) blockedPeriod() time.Duration {
 	}
 }
 
-// mayGetRepair reports whether work may start on a failed Machine once the manager has watched the API for long enough.
+// mayGetRepair reports whether the manager may still start a cleanup or a requested reboot on a failed Machine.
 func mayGetRepair(m clusterv1.Machine) bool {
 	state, _ := nodeops.StateOf(&m) // The plan reports an unreadable state.
 
 	return state.CleanupPending() || (state.Interrupted() && remedy.RebootRequested(&m))
 }
 
-// watchEnds returns until when the manager can take a change back.
+// watchEnds returns the end of the last watch period, in which the manager can still revert a config change.
 func (o Options) watchEnds(s snapshot) time.Time {
 	timing := nodeops.Timing{Watch: o.WatchPeriod, WatchAll: o.WatchAll}
 

@@ -166,14 +166,14 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 		if diff.NewTemplate && diff.Effect == analysis.EffectReset {
 			p.addReplacement(m, now)
 		} else if diff.NewTemplate {
-			p.addRetemplated(consent.HostOf(m), diff.Effect)
+			p.recordWhetherInPlace(consent.HostOf(m), diff.Effect)
 		}
 	}
 
 	p.lines = append(p.lines, groupedLines(shown)...)
 }
 
-func (p *preview) addRetemplated(host, effect string) {
+func (p *preview) recordWhetherInPlace(host, effect string) {
 	if effect != analysis.EffectImpossible && effect != analysis.EffectNewMachinesOnly {
 		p.inPlace[host] = effect != analysis.EffectReplaced
 	}
@@ -221,7 +221,7 @@ func unfinishedLines(folder string, now snapshot, pending []analysis.MachineDiff
 	return slices.Concat([]string{folder + " has no new edits, but this is still pending:"}, lines, groupedLines(diffs))
 }
 
-// nameOf adds the kind only to the name of a pool.
+// nameOf returns the name of a host or a Machine, or the kind and name of a pool.
 func nameOf(diff analysis.MachineDiff) string {
 	if diff.Object.Kind == kindHost || diff.Object.Kind == machineconfig.KindMachine {
 		return diff.Object.Name
@@ -298,7 +298,7 @@ func (p *preview) addRotationRequest(c *changes, now snapshot) {
 	}
 }
 
-// addPending adds what an interrupted run or another command has left, and what undoes a change made with another tool.
+// addPending adds the disruptions that need no edit: unfinished work, and undoing changes made with other tools.
 func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
 	for _, diff := range pending {
 		m := now.machineOf(diff.Object)
@@ -306,7 +306,7 @@ func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
 			continue
 		}
 
-		// The edit may have canceled the upgrade that the stored objects ask for.
+		// This host's upgrade was already assessed for the edited objects, which may cancel it, so count only its config.
 		if diff.Current != diff.Target && slices.Contains(p.compared, consent.HostOf(m)) {
 			diff.InterruptsAPIServer = false
 			diff.Reboot = slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return change.Effect == configchange.Reboot.String() })
@@ -320,7 +320,7 @@ func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
 	}
 }
 
-// addUnfinished adds what the Machine's records and requests hold, whatever the folder says.
+// addUnfinished adds the disruptions of a Machine's running operation, deletion, installed upgrade or reboot request.
 func (p *preview) addUnfinished(m *clusterv1.Machine, now snapshot) {
 	host := consent.HostOf(m)
 	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.

@@ -44,12 +44,12 @@ func poolsOf(set *manifest.Set) []pool {
 	return pools
 }
 
-// addPruned adds the Machines that go with the pruned objects, and returns the snapshot without them.
-func (p *preview) addPruned(left []local.Entry, now snapshot) snapshot {
+// addPruned adds the deletions of the pruned objects' Machines, and returns the snapshot without those Machines.
+func (p *preview) addPruned(pruned []local.Entry, now snapshot) snapshot {
 	staying := now
 	staying.machines = slices.Clone(now.machines)
 
-	for _, entry := range left {
+	for _, entry := range pruned {
 		for _, m := range now.machinesOf(entry.Ref) {
 			p.disruptions.AddDeletion(m, now.host(consent.HostOf(m)), false)
 			staying.machines = slices.DeleteFunc(staying.machines, func(other clusterv1.Machine) bool { return other.Name == m.Name })
@@ -76,12 +76,12 @@ func (p *preview) addPools(after analysis.Side, now snapshot) {
 				installed++
 			}
 
-			if after := each.rolloutAfter.Time; controlplane.RolloutIsDue(after, m.CreationTimestamp.Time, after) {
+			if after := each.rolloutAfter.Time; controlplane.RolloutIsDue(after, m.CreationTimestamp.Time, after) { // now or later
 				p.addReplacement(m, now)
 			}
 		}
 
-		// The controller chooses the Machines.
+		// The controller chooses which Machines to delete, so the consent names the pool.
 		if machines > each.replicas {
 			p.disruptions.Add(consent.Shrinks, each.name)
 		}
@@ -92,7 +92,7 @@ func (p *preview) addPools(after analysis.Side, now snapshot) {
 	}
 }
 
-// addKubernetesUpgrades says which hosts get another Kubernetes version, and how.
+// addKubernetesUpgrades lists the hosts that get another Kubernetes version, in place or by replacement.
 func (p *preview) addKubernetesUpgrades(now snapshot) {
 	upgrades := map[string][]string{}
 
@@ -139,7 +139,7 @@ func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
 	for _, host := range after.Findings.Set().TalosHosts {
 		for _, name := range occupied {
-			if left := now.host(name); left != nil && now.host(host.Name) == nil && left.Spec.Address == host.Spec.Address {
+			if removed := now.host(name); removed != nil && now.host(host.Name) == nil && removed.Spec.Address == host.Spec.Address {
 				return fmt.Errorf("TalosHost %s has the address of TalosHost %s, which has a Machine and cannot be renamed: restore the name. "+
 					"To reinstall the host, remove it with --prune, and add it in a later run", host.Name, name)
 			}

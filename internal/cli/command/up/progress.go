@@ -74,7 +74,7 @@ type line struct {
 	activity activity
 }
 
-// sameState reports whether a line shows no progress since another.
+// sameState reports whether two lines show the same state. It ignores the changing error of a crashing service.
 func (l line) sameState(other line) bool {
 	if l.crashing || other.crashing {
 		return l.name == other.name && l.step == other.step
@@ -98,7 +98,7 @@ func (p progress) pending() progress {
 	return xslices.Filter(p, func(l line) bool { return l.activity != done })
 }
 
-// blockers returns nothing as long as anything else is moving.
+// blockers returns the blocked and down lines, or nil while any line is working, which may unblock them.
 func (p progress) blockers() progress {
 	if len(p.with(working)) > 0 {
 		return nil
@@ -190,7 +190,8 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	}
 }
 
-// claimStatus has no step while a claim takes its ordinary course, or the user would see one node under two names.
+// claimStatus returns the line of a Machine without a host. It is hidden (has no step) unless the claim is blocked,
+// because the user would otherwise see one node under two names.
 func claimStatus(m *clusterv1.Machine) line {
 	const infrastructure = clusterv1.MachineInfrastructureReadyCondition
 
@@ -230,10 +231,10 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 
 	switch {
 	case adopting && reason == infrastructurev1.AlreadyConfiguredReason:
-		return line{step: "Adopting", activity: working} // The condition precedes the claim.
+		return line{step: "Adopting", activity: working} // The condition was set before the Machine claimed the host.
 	case adopting && unreachable:
 		status.step = "Adopting"
-		status.activity = down // The first probes may precede the cluster's credentials.
+		status.activity = down // Not yet blocked: the first probes may lack the cluster's credentials.
 	case adopting:
 		status.step = "Adopting"
 	case unreachable:
@@ -251,8 +252,8 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	return status
 }
 
-// withReplacement advises replacing an unreachable node only while most control-plane hosts respond. Otherwise, no new
-// node could join, and etcd may need the member.
+// withReplacement adds the advice to replace an unreachable node, but only while most control-plane hosts respond.
+// Otherwise, no new node could join, and etcd may need the member.
 func (s snapshot) withReplacement(l line, m *clusterv1.Machine) line {
 	members := s.machinesOf(manifest.Ref{Kind: kindControlPlane})
 	responding := xslices.Filter(members, func(member *clusterv1.Machine) bool {
@@ -273,7 +274,7 @@ func isRetained(host *infrastructurev1.TalosHost) bool {
 	return host != nil && conditions.GetReason(host, infrastructurev1.ReadyCondition) == infrastructurev1.RetainedReason
 }
 
-// isAdopting reports whether a Machine is being linked to a running node. No other Machine names an unclaimed host.
+// isAdopting reports whether a Machine is being linked to a running node. Only then can it name an unclaimed host.
 func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
 	hasNode := m.Status.NodeRef.IsDefined()
@@ -311,7 +312,7 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 	}
 }
 
-// joiningStatus names a failing service at once.
+// joiningStatus returns the line of a node that has no Node yet, with the error of a failing service, if any.
 func joiningStatus(row schedule.Row) line {
 	status := line{step: "Joining the cluster", activity: waiting}
 	if problem, found := strings.CutPrefix(row.Message, nodeops.NoNodeYet+": "); found {
@@ -347,7 +348,7 @@ func awaitsUpdate(m *clusterv1.Machine) bool {
 	return updating || conditions.IsFalse(m, clusterv1.MachineUpToDateCondition)
 }
 
-// deploymentStatus checks the Machines too, because the status of a MachineDeployment follows them with a delay.
+// deploymentStatus returns a MachineDeployment's line. It counts the Machines itself, because the status lags.
 func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 	machines := s.machinesOf(manifest.Ref{Kind: kindDeployment, Name: d.Name})
 	current := len(xslices.Filter(machines, func(m *clusterv1.Machine) bool {
@@ -377,19 +378,19 @@ const rolloutName = "Rollout"
 
 func (s snapshot) controlPlaneStatus() line {
 	tcp := &s.controlPlane
-	own := tcp.Status.Plan
+	tcpPlan := tcp.Status.Plan
 	aftermath := prose.JoinNonEmpty("; ", s.plan.Aftermath, s.plan.EndpointDown)
 
 	statusStale := tcp.Status.ObservedGeneration != tcp.Generation
-	upToDate := own.Reason == controlplanev1.PlanUpToDateReason
-	repeatsNodes := own.Reason == s.plan.Reason || own.Reason == controlplanev1.PlanOperationRunningReason
+	upToDate := tcpPlan.Reason == controlplanev1.PlanUpToDateReason
+	repeatsNodes := tcpPlan.Reason == s.plan.Reason || tcpPlan.Reason == controlplanev1.PlanOperationRunningReason
 	replicasReady := ptr.Deref(tcp.Status.ReadyReplicas, 0) == ptr.Deref(tcp.Spec.Replicas, 1)
 
 	switch {
-	case own.Reason == controlplanev1.PlanEtcdQuorumLostReason && !statusStale:
-		return line{detail: own.Message, factual: true, activity: blocked}
-	case own.Reason == controlplanev1.PlanSecondClusterReason:
-		return line{step: "Found a second cluster", detail: own.Message, factual: true, activity: blocked}
+	case tcpPlan.Reason == controlplanev1.PlanEtcdQuorumLostReason && !statusStale:
+		return line{detail: tcpPlan.Message, factual: true, activity: blocked}
+	case tcpPlan.Reason == controlplanev1.PlanSecondClusterReason:
+		return line{step: "Found a second cluster", detail: tcpPlan.Message, factual: true, activity: blocked}
 	case s.plan.TakingBack:
 		return line{name: rolloutName, step: "Taking a change back", detail: aftermath, factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:

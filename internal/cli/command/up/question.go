@@ -61,8 +61,8 @@ func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
 // overwrites holds, by Machine, the disks whose data a question has announced to overwrite.
 type overwrites map[string][]string
 
-// askWithDisks is ask for the disruptions of some objects. It names the disks of new volumes, and passes the consent to
-// overwrite data on to the controller.
+// askWithDisks is like ask, but also names the disks that new volumes in objects would get. After consent, it lists the
+// disks with data in an annotation on each Machine, which lets the controller overwrite them.
 func (r *run) askWithDisks(ctx context.Context, heading string, disruptions consent.Set, objects *manifest.Set) error {
 	lost, failing := r.addVolumeDisks(ctx, disruptions, objects)
 
@@ -91,7 +91,7 @@ func (r *run) askWithDisks(ctx context.Context, heading string, disruptions cons
 	return nil
 }
 
-// checkFailingVolumes lets only an interactive user accept a volume without a disk, which may be attached later.
+// checkFailingVolumes rejects --yes if a volume has no disk. A user at a terminal may accept that, and attach one.
 func (o Options) checkFailingVolumes(failing []string) error {
 	if !o.Yes || o.DryRun || len(failing) == 0 {
 		return nil
@@ -124,8 +124,8 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	return lines
 }
 
-// addVolumeDisks names the disks that the new volumes of running nodes get, and returns the volumes that get none.
-// The question still names a node that does not respond.
+// addVolumeDisks adds the disk of each new volume to the disruptions. It returns the disks whose data would be lost,
+// and the volumes that get no disk. Errors are ignored: the question then names the node without its disks.
 func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objects *manifest.Set) (_ overwrites, failing []string) {
 	if objects == nil || len(disruptions.Subjects(consent.Formats)) == 0 {
 		return nil, nil

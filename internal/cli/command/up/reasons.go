@@ -28,14 +28,14 @@ func lineFor(step, reason, message string, m *clusterv1.Machine) line {
 	return l
 }
 
-// replaceable reports whether to advise replacing a Machine. A joined control plane may have the last etcd member.
+// replaceable reports whether to advise replacing a Machine: it needs an owner, and must not be an etcd member.
 func replaceable(m *clusterv1.Machine) bool {
 	hasEtcd := util.IsControlPlaneMachine(m) && m.Status.NodeRef.IsDefined()
 
 	return metav1.GetControllerOf(m) != nil && !hasEtcd
 }
 
-// controlPlaneLine returns the line for the control plane's own plan. It advises replacing only while etcd is empty.
+// controlPlaneLine returns the line for status.plan. It advises replacing a Machine only before etcd is initialized.
 func controlPlaneLine(tcp *controlplanev1.TalosControlPlane, machines []*clusterv1.Machine) line {
 	plan := tcp.Status.Plan
 	l := lineFor("", plan.Reason, plan.Message, nil)

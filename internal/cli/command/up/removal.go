@@ -31,7 +31,7 @@ func (s snapshot) deletionStatus(m *clusterv1.Machine, host *infrastructurev1.Ta
 	return status
 }
 
-// removalStatus names the stage that Cluster API has reached.
+// removalStatus returns the line of a deleted Machine, with the deletion stage that Cluster API has reached.
 func (s snapshot) removalStatus(m *clusterv1.Machine, host *infrastructurev1.TalosHost) line {
 	message := conditions.GetMessage(m, clusterv1.MachineDeletingCondition)
 

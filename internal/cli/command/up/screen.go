@@ -49,7 +49,7 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 			elapsed = ""
 		}
 
-		// A blocker without its detail may still pass by itself. A retained host holds nothing up, but is no success either.
+		// Show two cases as waiting: a blocker that is too new to have a detail, and a retained host, which is no success.
 		mark := marks[r.activity]
 		mayPass := (r.activity == down || r.activity == blocked) && r.detail == "" && !r.factual
 		if retained := r.activity == done && r.pool; mayPass || retained {

@@ -25,11 +25,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// finishIfSettled ends a run that has nothing to do, from the cluster's copy of the state. Otherwise, it returns why
-// the run needs a management cluster. In case of doubt, the controllers decide, and also report any error.
+// finishIfIdle finishes the run without a management cluster if the stored state shows nothing to do. Otherwise, work
+// says why one must start. Read errors count as work, because the controllers then decide and report them.
 //
 //nolint:nilerr // See above.
-func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
+func (r *run) finishIfIdle(ctx context.Context) (work string, err error) {
 	objects, cluster, current := r.Share.Current()
 
 	switch {
@@ -57,7 +57,7 @@ func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 		return "to check the cause of a warning", nil
 	case r.credentialsDue(ctx, now.cluster):
 		return "to renew credentials", nil
-	case !r.nodesAgree(ctx, now, cluster):
+	case !r.nodesHealthyAndInSync(ctx, now, cluster):
 		return "for a node that has changed or is unhealthy", nil
 	}
 
@@ -66,7 +66,7 @@ func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
 
 func (r *run) finishIdle(ctx context.Context, c *changes, now snapshot) error {
 	r.printf("%s has no changes to apply\n", r.Folder.Path)
-	r.noteLeft(c)
+	r.noteUnpruned(c)
 
 	f := &follower{run: r, started: time.Now(), printed: map[string]string{}}
 	if err := f.writeCredentials(ctx); err != nil {
@@ -92,7 +92,7 @@ func (s snapshot) atRest(now time.Time) bool {
 	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !snapshotDue && !s.rolloutDue(now)
 }
 
-// hasWarningToCheck reports whether a manager may end a warning about the Machine.
+// hasWarningToCheck reports whether the Machine has a warning that a manager must check again or clear.
 func hasWarningToCheck(m clusterv1.Machine) bool {
 	state, _ := nodeops.StateOf(&m) // The plan reports an unreadable state.
 
@@ -122,7 +122,7 @@ func (s snapshot) rolloutDue(now time.Time) bool {
 func (r *run) credentialsDue(ctx context.Context, cluster *clusterv1.Cluster) bool {
 	read := func(name string) *corev1.Secret {
 		stored := &corev1.Secret{}
-		_ = r.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: name}, stored) // An empty one is due.
+		_ = r.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: name}, stored) // A missing Secret counts as due for renewal.
 
 		return stored
 	}
@@ -139,9 +139,9 @@ func (r *run) credentialsDue(ctx context.Context, cluster *clusterv1.Cluster) bo
 		rotation.ReviewTalosconfig(read(secrets.TalosconfigName(cluster.Name)), cluster.Name, bundle, time.Now()).Renew
 }
 
-// nodesAgree reports whether each node is healthy, and runs what its Machine specifies. Kubernetes goes first, because
-// an unreachable node would take long to fail.
-func (r *run) nodesAgree(ctx context.Context, now snapshot, cluster client.Reader) bool {
+// nodesHealthyAndInSync reports whether each node is healthy and runs its desired config. It checks the Nodes before
+// the Talos API, because an unreachable node would take long to fail.
+func (r *run) nodesHealthyAndInSync(ctx context.Context, now snapshot, cluster client.Reader) bool {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 

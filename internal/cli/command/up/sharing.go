@@ -35,7 +35,7 @@ const (
 	surveyTimeout      = 2 * time.Second
 )
 
-// open locks the state, and brings it up to the cluster's copy.
+// open locks the local state, and updates it from the copy that the workload cluster stores.
 func (o Options) open(ctx context.Context) error {
 	if err := o.Share.Find(ctx); err != nil {
 		return err
@@ -119,7 +119,7 @@ func (r *run) hold(ctx context.Context) error {
 	return nil
 }
 
-// remedyForOldState offers no take-over after a rotation, because that would give the nodes the revoked CA back.
+// remedyForOldState advises on an outdated state. After a CA rotation, a takeover would restore the revoked CA.
 func remedyForOldState(standing share.Standing) string {
 	if standing.OtherCA {
 		return "its Kubernetes CA has been rotated. Get the new secrets file from the computer that did so, and pass it with --secrets-file"
@@ -128,7 +128,8 @@ func remedyForOldState(standing share.Standing) string {
 	return "run the command on the computer that ran it last. If that is not possible and no other run is active, add --take-over"
 }
 
-// unknownConfigs returns, by host, the hashes of the running configs that this state has not given to their nodes.
+// unknownConfigs returns, by host, the hashes of running configs that this state did not apply. It skips the Machines
+// for which considered is false.
 func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, considered func(nodeops.State) bool) map[string]string {
 	if !r.State.Created {
 		return nil
@@ -148,7 +149,7 @@ func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, conside
 		inSync := nodeops.ConfigHash(m.Annotations[bootstrapv1.RunningHashAnnotation])
 		known := []nodeops.ConfigHash{inSync, state.History.Applied, state.Record.Before.ConfigHash}
 
-		// Talos undoes a change that was not confirmed, and Ichor one that did harm.
+		// The previous config may be back: Talos reverts an unconfirmed change, and Ichor a harmful one.
 		if state.Running() || state.History.Applied != inSync {
 			known = append(known, state.History.Trial.Previous)
 		}
@@ -161,7 +162,8 @@ func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, conside
 	return unknown
 }
 
-// announce runs before a controller stores a record of what it is about to do. An error rejects that write.
+// announce runs before a controller stores a record of its next action, and copies that record to the workload cluster.
+// If that is unreachable, it checks that no other run has changed a node. An error rejects the write.
 func (r *run) announce(ctx context.Context, key string, content []byte) error {
 	err := r.Share.Announce(ctx, key, content)
 	if _, offline := errors.AsType[*share.UnreachableError](err); !offline {
@@ -198,13 +200,13 @@ func (r *run) changedElsewhere(ctx context.Context) []string {
 	return slices.Sorted(maps.Keys(unknown))
 }
 
-// supplyCA gives a cluster without secrets the Kubernetes CA of its secrets file, with which others then reach it.
+// supplyCA stores the secrets file's Kubernetes CA for a new cluster, so that others with that file can reach it.
 func (r *run) supplyCA(ctx context.Context) error {
 	key := r.Share.Given
 	cluster := r.Folder.Cluster
-	ownBundle := slices.ContainsFunc(r.Folder.Set.TalosClusterConfigs, func(c *bootstrapv1.TalosClusterConfig) bool { return c.Spec.SecretsRef != nil })
+	userSuppliesBundle := slices.ContainsFunc(r.Folder.Set.TalosClusterConfigs, func(c *bootstrapv1.TalosClusterConfig) bool { return c.Spec.SecretsRef != nil })
 
-	if key == nil || ownBundle {
+	if key == nil || userSuppliesBundle {
 		return nil
 	}
 

@@ -99,7 +99,7 @@ func (s snapshot) machinesOf(object manifest.Ref) []*clusterv1.Machine {
 	return found
 }
 
-// machineOf returns the Machine that a host or a Machine stands for, or nil.
+// machineOf returns the Machine that object names, or the one on the host that it names. It returns nil for a pool.
 func (s snapshot) machineOf(object manifest.Ref) *clusterv1.Machine {
 	if found := s.machinesOf(object); len(found) > 0 && (object.Kind == kindHost || object.Kind == machineconfig.KindMachine) {
 		return found[0]

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// withSystemPods adds a line while only the system pods of a new cluster are missing. An adopted cluster is not new.
-// The wait ends once for all runs, because the pods may need something that the user installs later.
+// withSystemPods adds a waiting line if a new, not adopted cluster lacks only its system pods. After one timeout, no
+// later run waits again, because the pods may need something that the user installs later.
 func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progress) (progress, error) {
 	if !f.run.State.Starting || len(lines.pending()) > 0 {
 		return lines, nil

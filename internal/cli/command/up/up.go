@@ -133,7 +133,7 @@ func Run(ctx context.Context, o Options) (err error) {
 
 	r := &run{Options: o, began: time.Now(), guard: consent.NewGuard(o.Folder.Cluster.Name)}
 
-	work, err := r.finishIfSettled(ctx)
+	work, err := r.finishIfIdle(ctx)
 	if work == "" || err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return r.runAsHolder(ctx)
 }
 
-// runAsHolder runs until the end, or until something else changes the cluster. It then hands the cluster back.
+// runAsHolder calls run, which r.lose cancels if another party changes the cluster. It then releases the cluster.
 func (r *run) runAsHolder(interruptible context.Context) error {
 	ctx, lose := context.WithCancelCause(interruptible)
 	defer lose(nil)
@@ -279,7 +279,7 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, conflicting 
 		r.printf("\n%s\n\n", prose.Printable(text))
 	}
 
-	r.noteLeft(c)
+	r.noteUnpruned(c)
 	p.disruptions.Add(consent.Undoes, conflicting...)
 	p.disruptions.Add(consent.Drifted, r.overwritten...)
 	p.addInstalls(ctx, r.Inspect)
@@ -297,10 +297,10 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, conflicting 
 	return nil
 }
 
-// newWarnings returns each warning of the latest plan once, with the names of hosts. One about the canary pod concerns
-// the cluster, wherever the pod ran, so the Machines that it names do not make it a new one.
+// newWarnings returns the plan's warnings that it has not returned before, with hosts in place of Machines. Warnings
+// about the canary pod concern the whole cluster, so those that differ only in node names count as one.
 func (r *run) newWarnings() []string {
-	var fresh []string
+	var unprinted []string
 
 	withHosts := r.latest.hostNamer()
 
@@ -311,12 +311,12 @@ func (r *run) newWarnings() []string {
 		}
 
 		if !slices.Contains(r.warned, finding) && !r.isAboutEarlierRun(warning) {
-			fresh = append(fresh, withHosts(warning))
+			unprinted = append(unprinted, withHosts(warning))
 			r.warned = append(r.warned, finding)
 		}
 	}
 
-	return fresh
+	return unprinted
 }
 
 // isAboutEarlierRun reports whether a warning is only about operations that ended before this run began.
@@ -334,7 +334,7 @@ func (r *run) isAboutEarlierRun(warning string) (earlier bool) {
 	return earlier
 }
 
-func (r *run) noteLeft(c *changes) {
+func (r *run) noteUnpruned(c *changes) {
 	for _, entry := range c.left {
 		if !r.Prune {
 			r.printf("Note: %s is no longer in %s, but stays in effect: add --prune to delete it\n", entry.Ref, entry.File)
@@ -342,7 +342,7 @@ func (r *run) noteLeft(c *changes) {
 	}
 }
 
-// converge restarts the managers and follows the cluster. It deletes the plan, so the next reflects all stored edits.
+// converge restarts the managers and follows the cluster. It first deletes the plan, which may predate the edits.
 func (r *run) converge(ctx context.Context, forever bool) error {
 	plan := disruption.NewConfigMap(r.Folder.Cluster, disruption.PlanName(r.Folder.Cluster.Name))
 	if err := errors.Join(r.server.StopManagers(), client.IgnoreNotFound(r.client.Delete(ctx, plan))); err != nil {
@@ -368,7 +368,7 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 	return r.follow(ctx, forever)
 }
 
-// printf ignores errors, because a closed terminal must not stop an upgrade.
+// printf writes to the output. It ignores errors, because a closed terminal must not stop an upgrade.
 func (r *run) printf(format string, args ...any) {
 	_, _ = fmt.Fprint(r.Out, prose.Printable(fmt.Sprintf(format, args...)))
 }

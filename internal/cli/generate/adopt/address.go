@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// findAddresses completes the nodes' addresses, and the way to them.
+// findAddresses fills in missing addresses from the configs, and lists the Talos API endpoints if that is necessary.
 func (model *Model) findAddresses() {
 	var controlPlanes []string
 
@@ -31,7 +31,7 @@ func (model *Model) findAddresses() {
 	}
 }
 
-// explainEndpoint notes an endpoint that has a meaning only on the nodes.
+// explainEndpoint adds a note if only the nodes can reach the endpoint: it is a loopback address or a host entry.
 func (model *Model) explainEndpoint() {
 	host := model.Endpoint.Host
 	address, _ := netip.ParseAddr(host)
@@ -55,7 +55,7 @@ func (model *Model) staticAddress(m *Member) string {
 
 	candidates, _ := rules.OnlyStaticAddresses(m.provider.Documents())
 
-	// Storage networks and tunnels are usually elsewhere than the endpoint. The narrowest network around it decides.
+	// Choose the address with the longest prefix in common with the endpoint, to skip storage networks and tunnels.
 	if endpoint, err := netip.ParseAddr(model.Endpoint.Host); err == nil {
 		for bits := endpoint.BitLen(); bits >= siteBits; bits-- {
 			network := netip.PrefixFrom(endpoint, bits)

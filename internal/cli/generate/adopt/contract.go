@@ -42,14 +42,14 @@ func (m *Member) fits(contract version.Contract) bool {
 		return false
 	}
 
-	// No patch can add or remove the cluster's name.
+	// Only some contracts put the cluster's name into a worker's config, and no patch can add or remove it.
 	cluster := m.provider.K8sClusterConfig()
 	hasName := cluster != nil && cluster.ClusterName() != ""
 
 	return m.ControlPlane || hasComponents || contract.Machinery().ClusterNameForWorkers() == hasName
 }
 
-// widestContracts returns the contracts that fit the node and the most of the others.
+// widestContracts returns, of the contracts that fit the node, those that fit the largest number of others.
 func (m *Member) widestContracts(others []*Member) []version.Contract {
 	counted := func(contract version.Contract) int {
 		return len(xslices.Filter(others, func(other *Member) bool { return other.fits(contract) }))

@@ -156,10 +156,10 @@ func (model *Model) cluster(controlPlanes []*Member) []any {
 	return []any{cluster, model.ClusterConfig, model.ControlPlane(name, template), model.hostTemplate(name, controlPlanes[0])}
 }
 
-// ContractOf returns the contract that some nodes' shared patches are written for. It is empty for the cluster's.
+// ContractOf returns the config contract of a group of nodes, or "" if it is the same as the cluster's.
 func (model *Model) ContractOf(nodes []*Member) string {
-	if own := nodes[0].Contract.String(); own != model.ClusterConfig.Spec.Talos.ConfigContract {
-		return own
+	if contract := nodes[0].Contract.String(); contract != model.ClusterConfig.Spec.Talos.ConfigContract {
+		return contract
 	}
 
 	return ""

@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// keepIdentity keeps the CAs and keys of the first control-plane node that a secrets bundle has no place for.
+// keepIdentity stores the first control-plane node's CAs and keys that do not fit a secrets bundle in extra Secrets.
 func (model *Model) keepIdentity() error {
 	first := model.Members[0]
 	spec := &model.ClusterConfig.Spec
@@ -38,7 +38,7 @@ func (model *Model) keepIdentity() error {
 	return nil
 }
 
-// addSecret adds a Secret and returns a reference to it, unless it has no data.
+// addSecret adds a Secret to the model and returns a reference to it. Without data, it adds none and returns nil.
 func (model *Model) addSecret(suffix string, data map[string]string) *corev1.LocalObjectReference {
 	if len(data) == 0 {
 		return nil
@@ -83,12 +83,12 @@ func (model *Model) keyDocuments(m *Member) (map[string]string, error) {
 		documents = append(documents, document)
 	}
 
-	if own, found := merge.Find[*k8s.KubeServiceAccountConfigV1Alpha1](m.provider.Documents()); found {
-		otherIssuer := own.IssuerURL() != base.K8sServiceAccountConfig().IssuerURL()
-		acceptsOthers := len(own.ServiceAccepted.PublicKeys)+len(own.ServiceAccepted.Issuers)+len(own.ServiceAccepted.Audiences) > 0
+	if account, found := merge.Find[*k8s.KubeServiceAccountConfigV1Alpha1](m.provider.Documents()); found {
+		otherIssuer := account.IssuerURL() != base.K8sServiceAccountConfig().IssuerURL()
+		acceptsOthers := len(account.ServiceAccepted.PublicKeys)+len(account.ServiceAccepted.Issuers)+len(account.ServiceAccepted.Audiences) > 0
 
 		if otherIssuer || acceptsOthers {
-			documents = append(documents, own)
+			documents = append(documents, account)
 		}
 	}
 

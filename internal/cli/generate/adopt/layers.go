@@ -68,7 +68,7 @@ func (model *Model) assignLayers() error {
 	var everywhere, ofControlPlanes, ofWorkers []setting
 
 	takeWidest := func() {
-		everywhere = append(everywhere, take(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(roleIndependent...) })...)
+		everywhere = append(everywhere, takeCommon(model.Members, func(s setting) bool { return len(workers) > 0 || s.under(roleIndependent...) })...)
 		ofControlPlanes = append(ofControlPlanes, model.takeShared(controlPlanes)...)
 		ofWorkers = append(ofWorkers, model.takeShared(workers)...)
 	}
@@ -139,7 +139,7 @@ func (model *Model) sharePoolPatches() error {
 			spec := bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerPool}
 			spec.MachineSelector = model.selectorOfNames(group)
 
-			settings := take(group, func(s setting) bool { return len(owners[s]) == len(group) })
+			settings := takeCommon(group, func(s setting) bool { return len(owners[s]) == len(group) })
 			errs = append(errs, model.share(fmt.Sprintf("%s%s%d", model.Name, poolInfix, len(errs)+1), group, settings, spec))
 		}
 	}
@@ -147,11 +147,11 @@ func (model *Model) sharePoolPatches() error {
 	return errors.Join(errs...)
 }
 
-// noteOwnSettings names what the successor of a Machine, which is created unattended, will lack.
+// noteOwnSettings adds a note about the settings that only this Machine has, because its replacement will lack them.
 func (model *Model) noteOwnSettings(m *Member) {
-	own := xslices.Filter(m.settings, func(s setting) bool { return !s.under(hostnameKind, legacyHostnameLocation) })
-	if model.FromTemplates && len(own) > 0 {
-		locations := xslices.Map(own, func(s setting) string { return s.location })
+	unshared := xslices.Filter(m.settings, func(s setting) bool { return !s.under(hostnameKind, legacyHostnameLocation) })
+	if model.FromTemplates && len(unshared) > 0 {
+		locations := xslices.Map(unshared, func(s setting) string { return s.location })
 		model.note("%s differs from the others in %s: these settings are in its own patch, and new Machines do not get them", m.Source, prose.Names(locations))
 	}
 }
@@ -168,7 +168,7 @@ func selecting(layer bootstrapv1.PatchLayer, label, value string) bootstrapv1.Ta
 }
 
 func (model *Model) takeShared(group []*Member) []setting {
-	return take(group, func(s setting) bool {
+	return takeCommon(group, func(s setting) bool {
 		switch {
 		case len(group) > 1:
 			return true
@@ -180,8 +180,8 @@ func (model *Model) takeShared(group []*Member) []setting {
 	})
 }
 
-// take removes and returns the eligible settings that all of the nodes have.
-func take(group []*Member, eligible func(setting) bool) []setting {
+// takeCommon removes the eligible settings that all nodes of the group have from those nodes, and returns them.
+func takeCommon(group []*Member, eligible func(setting) bool) []setting {
 	if len(group) == 0 {
 		return nil
 	}

@@ -101,7 +101,7 @@ func load(node Node, options Options) (*Member, error) {
 	m.provider = provider
 	m.ControlPlane = provider.Machine().Type().IsControlPlane()
 
-	// Node operations compare the text that the node has, too.
+	// Parse the raw config too, because node operations compare against that.
 	if m.running, err = configchange.Parse(node.Config); err != nil {
 		return nil, m.errorf("%w", err)
 	}
@@ -132,7 +132,7 @@ func (m *Member) checkManageable() error {
 	return errors.Join(errs...)
 }
 
-// explainInvalid uses the messages of convert, which never quote a secret.
+// explainInvalid returns why a config cannot be loaded. It uses convert's errors, which never quote a secret.
 func (m *Member) explainInvalid(options Options) error {
 	if _, err := m.convert(options, version.Contract{}); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (m *Member) findTalos(given string) (err error) {
 func (m *Member) convert(options Options, contract version.Contract) (*convert.Result, error) {
 	documents := xslices.Map(manifest.Split(m.Source, m.Config), manifest.Document.ForConversion)
 
-	// Braces that a node runs are meant for one of its programs.
+	// Template braces in a running config are not unfilled variables: they are meant for software on the node.
 	allow := append(slices.Clone(options.Allow), rules.TemplateSyntax)
 
 	return convert.Convert(documents, convert.Options{
@@ -174,7 +174,7 @@ func (m *Member) hostname() string {
 	return cmp.Or(m.Reported.NodeName, rules.NodeName(m.provider.Documents()))
 }
 
-// checkCluster rejects nodes that are not a control plane with its workers.
+// checkCluster requires a control-plane node, and the same Talos CA on all nodes.
 func checkCluster(members []*Member) error {
 	controlPlanes := withRole(members, true)
 	if len(controlPlanes) == 0 {
@@ -226,9 +226,9 @@ func checkEndpoints(members []*Member) error {
 	first := members[0]
 
 	for _, m := range members {
-		if own, shared := m.endpoint(), first.endpoint(); own != shared && own != "" && shared != "" {
+		if endpoint, shared := m.endpoint(), first.endpoint(); endpoint != shared && endpoint != "" && shared != "" {
 			errs = append(errs, m.errorf("has the endpoint %s, and %s has %s: a Cluster has one endpoint, and Ichor cannot change it on a "+
-				"running node, so make the nodes agree with talosctl first", own, first.Source, shared))
+				"running node, so make the nodes agree with talosctl first", endpoint, first.Source, shared))
 		}
 	}
 

@@ -38,7 +38,7 @@ func (p *verifier) exemptErrors() {
 	}
 }
 
-// annotationFor returns the annotation that ends an error. An allowed outage rule would no longer guard later changes.
+// annotationFor returns the annotation that exempts a rule. Outage rules get accept, which still guards later changes.
 func annotationFor(rule rules.ID) string {
 	if rule.Severity() == rules.SeverityOutage {
 		return bootstrapv1.AcceptAnnotation
@@ -56,7 +56,7 @@ func (p *verifier) exemptWarnings(findings []*analysis.Finding) (added bool) {
 	return added
 }
 
-// patchFor returns the patch that allows a finding: its source, or else the node's narrowest patch, or "".
+// patchFor names the patch to annotate for a finding: its source, or else the node's most specific patch, or "".
 func (m *Member) patchFor(source machineconfig.Source) string {
 	switch {
 	case source.Kind == machineconfig.KindTalosConfigPatch:

@@ -11,7 +11,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// selector selects exactly the nodes, by role or pool if it can, to cover their successors. It is nil for all nodes.
+// selector returns a selector for exactly these nodes, or nil for all. It prefers a role or pool, to match new nodes.
 func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
 	pools := sets.New(xslices.Map(nodes, func(m *Member) string { return m.Pool })...)
 	inPools := xslices.Filter(model.Members, func(m *Member) bool { return m.Pool != "" && pools.Has(m.Pool) })

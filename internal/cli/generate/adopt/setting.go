@@ -172,8 +172,8 @@ func (s setting) under(locations ...string) bool {
 	return slices.ContainsFunc(locations, func(location string) bool { return strings.HasPrefix(s.location+"/", location+"/") })
 }
 
-// deletesEarly reports whether the setting is a deletion that can leave its patch. That of a required document has to
-// stay with the legacy section that replaces it.
+// deletesEarly reports whether the setting is a deletion that can move to the earlier patch of deletions. The deletion
+// of a required document must stay in the patch with the legacy section that replaces it.
 func (s setting) deletesEarly() bool {
 	needsLegacySection := len(rules.CheckDeletion(merge.ID{Kind: s.deletion.Kind, Name: s.deletion.Name}, s.deletion.Path, nil)) > 0
 
@@ -250,7 +250,7 @@ func asJSON(value any) string {
 	return string(encoded)
 }
 
-// decode keeps large numbers exact.
+// decode unmarshals JSON, and keeps numbers as json.Number so that large ones stay exact.
 func decode(text string, into any) error {
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.UseNumber()

@@ -132,7 +132,7 @@ func (model *Model) findLonghorn() {
 	model.Shared = append(model.Shared, storage)
 }
 
-// mayRunLonghorn is false only for a node known to lack the iSCSI initiator. A file does not show the extensions.
+// mayRunLonghorn reports whether the node has iscsi-tools, or was read from a file, which does not list extensions.
 func (m *Member) mayRunLonghorn() bool {
 	return m.Reported.Version == "" || slices.Contains(m.Reported.Extensions, "iscsi-tools")
 }
@@ -144,7 +144,7 @@ func preparesLonghorn(s setting) bool {
 	return ofNode && strings.Contains(s.documents, "longhorn")
 }
 
-// Platform returns how the configs of some nodes are validated.
+// Platform returns the platform to validate the nodes' configs for: container, cloud without an install disk, or metal.
 func Platform(nodes []*Member) bootstrapv1.Platform {
 	switch {
 	case slices.ContainsFunc(nodes, func(m *Member) bool { return m.Reported.InContainer() }):
@@ -167,9 +167,9 @@ func (m *Member) installs() bool {
 func Install(nodes []*Member) bootstrapv1.InstallSpec {
 	first := nodes[0].install()
 	differs := func(m *Member) bool {
-		own := m.install()
+		install := m.install()
 
-		return !m.stockInstaller || own.Disk != first.Disk || own.DiskSelector != first.DiskSelector
+		return !m.stockInstaller || install.Disk != first.Disk || install.DiskSelector != first.DiskSelector
 	}
 
 	if Platform(nodes) != bootstrapv1.PlatformMetal || slices.ContainsFunc(nodes, differs) {

@@ -87,9 +87,9 @@ func (model *Model) variants() [][]variant {
 				continue
 			}
 
-			own := variant{member: m, setting: &m.settings[i]}
+			current := variant{member: m, setting: &m.settings[i]}
 			shape := each.rewrite(func(key, text string) string {
-				own.texts = append(own.texts, text)
+				current.texts = append(current.texts, text)
 
 				return "\n" + key
 			})
@@ -101,7 +101,7 @@ func (model *Model) variants() [][]variant {
 			}
 
 			group := byShape[shape][seen[shape]]
-			groups[group] = append(groups[group], own)
+			groups[group] = append(groups[group], current)
 			seen[shape]++
 		}
 	}
@@ -109,7 +109,7 @@ func (model *Model) variants() [][]variant {
 	return groups
 }
 
-// rewrite returns the setting with each string that can take a value replaced, in a fixed order.
+// rewrite returns the setting after calling replace on each string that could be a host value, in a fixed order.
 func (s setting) rewrite(replace func(key, text string) string) setting {
 	var visit func(field string, value any) any
 
@@ -152,7 +152,7 @@ func (s setting) keyFor(field string) string {
 	}
 }
 
-// sharedText returns the text that stands for one string of each variant, and gives their hosts the needed value.
+// sharedText returns one template for the variants' strings at a position. It stores what differs as host values.
 func sharedText(group []variant, position int, key string) string {
 	for _, generalize := range []func(m *Member, text string) string{keepText, byHostName, byHostAddress} {
 		if shared, ok := commonForm(group, position, generalize); ok {
@@ -167,17 +167,17 @@ func sharedText(group []variant, position int, key string) string {
 	}
 
 	before, after, _ := strings.Cut(frame, "\n")
-	own := map[*Member]string{}
+	byMember := map[*Member]string{}
 
 	for _, each := range group {
-		own[each.member] = strings.TrimSuffix(strings.TrimPrefix(each.texts[position], before), after)
+		byMember[each.member] = strings.TrimSuffix(strings.TrimPrefix(each.texts[position], before), after)
 	}
 
-	if _, err := net.ParseMAC(own[group[0].member]); err == nil {
+	if _, err := net.ParseMAC(byMember[group[0].member]); err == nil {
 		key = "mac"
 	}
 
-	return before + placeholder(values.HostKey+storeValues(key, own)) + after
+	return before + placeholder(values.HostKey+storeValues(key, byMember)) + after
 }
 
 // commonForm returns the form of a string if it is the same for all variants.
@@ -207,10 +207,10 @@ func byHostAddress(m *Member, text string) string {
 
 func placeholder(name string) string { return "$(" + name + ")" }
 
-// storeValues gives each host its value, and returns the key. That gets a number if a host has another value under it.
-func storeValues(name string, own map[*Member]string) string {
+// storeValues stores each host's value under name, or under name2 and so on if that is in use. It returns the key.
+func storeValues(name string, byMember map[*Member]string) string {
 	isTaken := func(key string) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(own)), func(m *Member) bool { return m.values[key] != "" && m.values[key] != own[m] })
+		return slices.ContainsFunc(slices.Collect(maps.Keys(byMember)), func(m *Member) bool { return m.values[key] != "" && m.values[key] != byMember[m] })
 	}
 
 	key := name
@@ -218,7 +218,7 @@ func storeValues(name string, own map[*Member]string) string {
 		key = fmt.Sprint(name, number)
 	}
 
-	for m, value := range own {
+	for m, value := range byMember {
 		m.values[key] = value
 	}
 

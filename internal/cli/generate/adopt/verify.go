@@ -160,10 +160,10 @@ func (p *verifier) check(acceptedChanges []string) error {
 		errs = append(errs, found.compare(m, rendered.Bytes))
 	}
 
-	return errors.Join(append(errs, p.model.evaluate(found, acceptedChanges))...)
+	return errors.Join(append(errs, p.model.rejectUnaccepted(found, acceptedChanges))...)
 }
 
-// remedyFor completes the message of a failed render.
+// remedyFor returns the advice to append to the error of a failed render.
 func (m *Member) remedyFor(err error) string {
 	faults := machineconfig.Errors(err)
 
@@ -223,7 +223,7 @@ func (d *differences) compare(m *Member, rendered []byte) error {
 	return nil
 }
 
-func (model *Model) evaluate(found *differences, acceptedChanges []string) error {
+func (model *Model) rejectUnaccepted(found *differences, acceptedChanges []string) error {
 	var errs []error
 
 	for _, each := range found.all {

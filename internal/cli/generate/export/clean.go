@@ -30,7 +30,7 @@ func clean(object *unstructured.Unstructured) *unstructured.Unstructured {
 	delete(out.Object, "metadata")
 	unstructured.RemoveNestedField(out.Object, "spec", "providerID")
 
-	// The bootstrap provider names the Secret again, unless the Machine was adopted.
+	// A dataSecretName that equals the config's name is set again by the bootstrap provider. Adopted Machines keep theirs.
 	config, _, _ := unstructured.NestedString(out.Object, "spec", "bootstrap", "configRef", "name")
 	if data, _, _ := unstructured.NestedString(out.Object, "spec", "bootstrap", "dataSecretName"); data == config {
 		unstructured.RemoveNestedField(out.Object, "spec", "bootstrap", "dataSecretName")

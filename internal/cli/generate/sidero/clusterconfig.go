@@ -34,7 +34,7 @@ func (c *conversion) planImages() {
 	var all []group
 
 	for _, owner := range c.objects {
-		if config := c.nearest(owner, func(o *object) bool { return owner.uses(o) && o.isOld() && o.config() != nil }); config.isOld() {
+		if config := c.nearest(owner, func(o *object) bool { return owner.uses(o) && o.isSideroKind() && o.config() != nil }); config.isSideroKind() {
 			all = append(all, c.newGroup(owner, config))
 		}
 	}
@@ -95,7 +95,8 @@ func (c *conversion) hasClusterConfig(cluster *object) bool {
 	}).name() != ""
 }
 
-// talosSpecOf returns the image of all groups, or else a pool for each image, so that none inherits another schematic.
+// talosSpecOf returns the spec.talos for the groups' images. If they differ, each gets a pool, so that none inherits
+// another's schematic. ok is false without an image, or if a group cannot read its contract or cannot be selected.
 func talosSpecOf(groups []group) (talos bootstrapv1.TalosSpec, ok bool) {
 	withImage := xslices.Filter(groups, func(g group) bool { return g.image.Version != "" })
 	if len(withImage) == 0 {
@@ -104,7 +105,7 @@ func talosSpecOf(groups []group) (talos bootstrapv1.TalosSpec, ok bool) {
 
 	first := withImage[0].image
 	cannotReadConfig := func(g group) bool {
-		release, _ := version.ParseTalos(cmp.Or(g.image.Version, first.Version)) // The check rejects an unset one.
+		release, _ := version.ParseTalos(cmp.Or(g.image.Version, first.Version)) // CheckContract rejects an invalid version.
 
 		return version.CheckContract(g.contract, release) != nil
 	}
@@ -146,7 +147,7 @@ func oldestContract(groups []group) version.Contract {
 	return oldest
 }
 
-// selector returns nil if no label identifies the machines.
+// selector returns a label selector for the group's machines, or nil if no label identifies them.
 func (g group) selector() *metav1.LabelSelector {
 	switch g.owner.kind() {
 	case clusterv1.ClusterKind:

@@ -46,7 +46,7 @@ type translation struct {
 // rejected begins the warning about a result that is equivalent but invalid.
 const rejected = "is converted, but Ichor rejects it until you correct this"
 
-// translate converts the config of an object with the contract that suits it best.
+// translate converts an object's config with each candidate contract, and keeps the result with the fewest rejections.
 func (c *conversion) translate(o *object) (*translation, error) {
 	if err := checkConfig(o.config()); err != nil {
 		return nil, err
@@ -134,8 +134,8 @@ func checkConfig(config *yaml.Node) error {
 
 var minorVersion = regexp.MustCompile(`^v?(1\.\d+)`)
 
-// contractsFor returns the contracts that an object may have been written for, the most likely first. Without a
-// talosVersion, the old provider used that of its own release, and it generated the same for any later version.
+// contractsFor returns the contracts that an object may have been written for, the most likely first. certain is false
+// for a guess: without a talosVersion, the old provider used that of its own release, which is unknown.
 func (c *conversion) contractsFor(o *object) (contracts []version.Contract, certain bool, err error) {
 	given := yamlsyntax.Text(o.config(), "/talosVersion")
 	fixed := minorVersion.MatchString(given)
@@ -211,14 +211,14 @@ func patchesOf(config *yaml.Node) ([]patch, error) {
 			errs = append(errs, fmt.Errorf("strategicPatches[%d] (line %d): must be a string: put a | before it", i, item.Line))
 		}
 
-		// The second $ protects the first from substitution.
+		// A template writes $$patch, so that variable substitution leaves $patch.
 		add(fmt.Sprintf("strategicPatches[%d]", i), item, strings.ReplaceAll(item.Value, "$$patch:", "$patch:"))
 	}
 
 	return patches, errors.Join(errs...)
 }
 
-// asKubernetesReadsIt resolves the scalars of YAML 1.1, such as yes and off.
+// asKubernetesReadsIt converts a node to JSON by the rules of YAML 1.1, in which yes and off are booleans.
 func asKubernetesReadsIt(node *yaml.Node) (string, error) {
 	text, err := dump(node)
 	if err != nil {
@@ -233,7 +233,7 @@ func asKubernetesReadsIt(node *yaml.Node) (string, error) {
 	return string(data), nil
 }
 
-// generate begins a translation with the old config.
+// generate starts a translation: it builds the config that the old provider would, from a base config and the patches.
 func (c *conversion) generate(o *object, contract version.Contract) (_ *translation, err error) {
 	t := &translation{surroundings: c.surroundingsOf(o), allow: slices.Clone(c.Allow)}
 	t.spec.ConfigContract = contract.String()
@@ -257,7 +257,7 @@ func (c *conversion) translateFor(o *object, contract version.Contract) (*transl
 		return nil, err
 	}
 
-	if err = t.settleClusterValues(); err != nil {
+	if err = t.extractClusterValues(); err != nil {
 		return nil, err
 	}
 
@@ -312,7 +312,7 @@ func (c *conversion) distinctName(o *object, preferred string) string {
 	return name
 }
 
-// patchName includes the role, because a control plane and a template may have the same name.
+// patchName appends the role unless the name has it, because a control plane and a template may have the same name.
 func patchName(owner string, controlPlane bool) string {
 	switch {
 	case controlPlane && !strings.Contains(owner, "control"):

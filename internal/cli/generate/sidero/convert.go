@@ -124,7 +124,7 @@ func Convert(documents []convert.Document, options Options) (*Result, error) {
 // relevant matches the objects of a cluster, and those whose name a generated object could take.
 var relevant = regexp.MustCompile(`cluster\.x-k8s\.io|TalosC|` + valuesSuffix)
 
-// read ignores the syntax errors of unrelated documents, such as the templates of a Helm chart.
+// read parses a document that may concern the conversion. It reports syntax errors only if it mentions an old kind.
 func (c *conversion) read(position int, document convert.Document) {
 	if !relevant.Match(document.Data) {
 		return
@@ -133,7 +133,7 @@ func (c *conversion) read(position int, document convert.Document) {
 	o := &object{Document: document, position: position, root: modern.Mapping()}
 
 	// The parser loses comments at Windows line ends.
-	o.text = c.variables.hide(strings.ReplaceAll(string(document.Data), "\r\n", "\n"))
+	o.text = c.variables.toPlaceholders(strings.ReplaceAll(string(document.Data), "\r\n", "\n"))
 
 	parsed, err := convert.Parse([]byte(o.text))
 	if invalid, ok := errors.AsType[*convert.Error](err); ok && Mentioned(document.Data) {
@@ -153,7 +153,7 @@ func (c *conversion) read(position int, document convert.Document) {
 func (c *conversion) rewrite(o *object) {
 	var text string
 
-	if o.isOld() {
+	if o.isSideroKind() {
 		var err error
 		if text, err = c.convertObject(o); err != nil {
 			c.fail(o, err)

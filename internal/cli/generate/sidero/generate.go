@@ -71,9 +71,9 @@ func (t *translation) applyPatches(spec *yaml.Node) error {
 	return err
 }
 
-// settleClusterValues handles patches that set the cluster's networks, name or endpoint, which Ichor takes from the
+// extractClusterValues handles patches that set the cluster's networks, name or endpoint, which Ichor takes from the
 // Cluster. It compares them with the Cluster, and resets them to the base config's placeholders.
-func (t *translation) settleClusterValues() error {
+func (t *translation) extractClusterValues() error {
 	_, base := merge.Legacy(t.base.Documents())
 	_, patched := merge.Legacy(t.patched.Documents())
 
@@ -81,9 +81,9 @@ func (t *translation) settleClusterValues() error {
 		patched.ClusterNetwork = cmp.Or(patched.ClusterNetwork, &v1alpha1.ClusterNetworkConfig{})
 		own, generated := patched.ClusterNetwork, base.ClusterNetwork
 
-		own.PodSubnet = t.settleNetwork("pods/cidrBlocks", own.PodSubnet, generated.PodSubnet, constants.DefaultIPv4PodCIDR)
-		own.ServiceSubnet = t.settleNetwork("services/cidrBlocks", own.ServiceSubnet, generated.ServiceSubnet, constants.DefaultIPv4ServiceCIDR)
-		own.DNSDomain = t.settleNetwork("serviceDomain", []string{own.DNSDomain}, []string{generated.DNSDomain}, constants.DefaultDNSDomain)[0]
+		own.PodSubnet = t.resolveNetwork("pods/cidrBlocks", own.PodSubnet, generated.PodSubnet, constants.DefaultIPv4PodCIDR)
+		own.ServiceSubnet = t.resolveNetwork("services/cidrBlocks", own.ServiceSubnet, generated.ServiceSubnet, constants.DefaultIPv4ServiceCIDR)
+		own.DNSDomain = t.resolveNetwork("serviceDomain", []string{own.DNSDomain}, []string{generated.DNSDomain}, constants.DefaultDNSDomain)[0]
 	}
 
 	var errs []error
@@ -102,11 +102,11 @@ func (t *translation) settleClusterValues() error {
 	return errors.Join(errs...)
 }
 
-// settleNetwork returns the base config's value if the patches agree with the Cluster, and else theirs with a warning.
-func (t *translation) settleNetwork(field string, own, generated []string, preset string) []string {
+// resolveNetwork returns the base config's value if the patches agree with the Cluster, and else theirs with a warning.
+func (t *translation) resolveNetwork(field string, patched, generated []string, preset string) []string {
 	// A JSON patch may have appended to the generated list, so only its placeholder becomes the Cluster's value.
 	ofCluster := cmp.Or(strings.Join(t.network(field), ","), preset)
-	effective := strings.ReplaceAll(cmp.Or(strings.Join(own, ","), preset), generated[0], ofCluster)
+	effective := strings.ReplaceAll(cmp.Or(strings.Join(patched, ","), preset), generated[0], ofCluster)
 
 	if effective == ofCluster {
 		t.samples = slices.DeleteFunc(t.samples, func(s sample) bool {
@@ -126,15 +126,15 @@ func (t *translation) settleNetwork(field string, own, generated []string, prese
 	return strings.Split(effective, ",")
 }
 
-// compareIdentity checks a value that no patch can hold against the Cluster's, which may be unknown.
-func (t *translation) compareIdentity(field, own, given, instead string) error {
+// compareIdentity fails if a patch sets the name or endpoint unlike the Cluster. It only warns if either is unknown.
+func (t *translation) compareIdentity(field, patched, ofCluster, instead string) error {
 	switch {
-	case own == given:
-	case given == "" || placeholder.MatchString(own+given):
-		t.warnings = append(t.warnings, fmt.Sprintf("%s is left out, because Ichor takes it from the Cluster: if that differs from %s, set %s", field, own, instead))
+	case patched == ofCluster:
+	case ofCluster == "" || placeholder.MatchString(patched+ofCluster):
+		t.warnings = append(t.warnings, fmt.Sprintf("%s is left out, because Ichor takes it from the Cluster: if that differs from %s, set %s", field, patched, instead))
 	default:
 		return fmt.Errorf("a patch sets %s to %q, but Ichor takes it from the Cluster, which has %q: remove it from the patch, and set %s",
-			field, own, given, instead)
+			field, patched, ofCluster, instead)
 	}
 
 	return nil

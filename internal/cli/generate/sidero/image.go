@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// installerField returns where the old config has its installer image, or a detached node if it has no install section.
+// installerField points to the old config's installer image, or to a throwaway string if it has no install section.
 func (t *translation) installerField() *string {
 	if document, found := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](t.patched.Documents()); found {
 		return &document.Installer.Image
@@ -103,7 +103,7 @@ func factoryImage(factory *yaml.Node, release string) (bootstrapv1.TalosSpec, er
 
 // carryImage lets the TalosClusterConfig and spec.install put the installer into the base config, instead of the patch.
 func (t *translation) carryImage(o *object) error {
-	own, err := t.imageOf(o)
+	image, err := t.imageOf(o)
 
 	switch {
 	case o.talos == nil && t.factoryOf(o) != nil:
@@ -117,7 +117,7 @@ func (t *translation) carryImage(o *object) error {
 	install, hasDisk := t.installDisk()
 
 	switch {
-	case own.Version == "":
+	case image.Version == "":
 		t.warnings = append(t.warnings, "names no installer, so its machines are to run the cluster's Talos "+o.talos.Version+
 			": if they need another version, add a pool to spec.talos of the TalosClusterConfig")
 	case hasDisk:

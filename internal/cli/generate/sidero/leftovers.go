@@ -37,7 +37,7 @@ func Leftovers(document convert.Document) []convert.Fault {
 		return convert.Fault{Place: convert.Place{File: document.File, Index: document.Index, Line: 1 + bytes.Count(data[:offset], []byte("\n"))}, Message: message}
 	}
 
-	// The substrings rule out most of a repository quickly.
+	// Skip most files cheaply. "alos" matches both Talos and talos.
 	if !bytes.Contains(data, []byte("alos")) && !bytes.Contains(data, []byte("/spec/")) {
 		return nil
 	}
@@ -58,10 +58,10 @@ func Leftovers(document convert.Document) []convert.Fault {
 	})
 }
 
-// warnOfLeftovers searches the result, except for the objects that are converted as a whole.
+// warnOfLeftovers warns about remaining mentions of the old kinds, in the documents that were not converted as a whole.
 func (c *conversion) warnOfLeftovers(documents []convert.Document) {
 	for i, document := range documents {
-		if slices.ContainsFunc(c.objects, func(o *object) bool { return o.position == i && o.isOld() }) {
+		if slices.ContainsFunc(c.objects, func(o *object) bool { return o.position == i && o.isSideroKind() }) {
 			continue
 		}
 

@@ -26,7 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-func (o *object) isOld() bool {
+func (o *object) isSideroKind() bool {
 	_, old := successor(o.field("/apiVersion"), o.kind())
 
 	return old

@@ -32,7 +32,7 @@ var (
 // variables holds the text of each variable by the number of its placeholder.
 type variables []string
 
-func (v *variables) hide(text string) string {
+func (v *variables) toPlaceholders(text string) string {
 	return variable.ReplaceAllStringFunc(text, func(found string) string {
 		if !slices.Contains(*v, found) {
 			*v = append(*v, found)
@@ -57,8 +57,8 @@ func (v *variables) withDefaults(text string) string {
 	return defaultValue.ReplaceAllString(v.restore(text), "$1")
 }
 
-// tree returns a generated object as a YAML tree in which variables are safe to substitute. A string stays a string
-// even if its variable becomes a number, which Talos' decoder did not require.
+// tree encodes a generated object as a YAML tree. It quotes strings that have variables, so that they stay strings even
+// if a number is substituted. Talos' decoder accepted such a number in the old patches, but Kubernetes does not.
 func (v *variables) tree(generated any) (*yaml.Node, error) {
 	data, err := yamlsyntax.MarshalReadable(generated)
 	if err != nil {
@@ -117,7 +117,7 @@ func (t *translation) useSamples(patch *yaml.Node) {
 
 		value := convert.Sample(kind, path, node.Value, len(t.samples))
 
-		// The new patch keeps only what differs from the base config, so a value equal to the base would be lost.
+		// The new patch drops what equals the base config, so use the sample false where the base has true.
 		if preset, _ := merge.New(t.base).Value(merge.ID{Kind: kind}, merge.JoinPointer(path)); value == true && preset.Reveal() == "true" {
 			value = false
 		}
@@ -175,7 +175,7 @@ func (s sample) find(patch *yaml.Node) []*yaml.Node {
 			continue
 		}
 
-		// The body follows the kind.
+		// The last value of a document's mapping is its body.
 		visit(document.Content[len(document.Content)-1], nil, func(node *yaml.Node, path []string) {
 			var value any
 			if slices.Equal(path, s.path) && node.Decode(&value) == nil && reflect.DeepEqual(value, s.value) {

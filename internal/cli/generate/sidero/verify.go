@@ -29,7 +29,7 @@ func (t *translation) verify(o *object) error {
 	in.TalosConfig = &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: o.name()}, Spec: bootstrapv1.TalosConfigSpec{PatchRefs: t.spec.PatchRefs}}
 	in.TalosConfig.Spec.Install = t.spec.Install
 
-	// No rule may prevent the comparison.
+	// Allow every validation rule, so that none prevents the comparison.
 	lenient := t.result.Patch.DeepCopy()
 	lenient.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.Trim(fmt.Sprint(rules.All()), "[]")}
 	in.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(lenient)}
@@ -61,7 +61,7 @@ func (t *translation) verify(o *object) error {
 	return nil
 }
 
-// withRealNetwork leaves out variables, for which Talos' defaults then stand.
+// withRealNetwork returns a copy of sample with the input Cluster's network. Values with variables are left unset.
 func (s surroundings) withRealNetwork(sample *clusterv1.Cluster) *clusterv1.Cluster {
 	literal := func(field string) []string { return slices.DeleteFunc(s.network(field), placeholder.MatchString) }
 

@@ -21,7 +21,7 @@ func (c *conversion) adviseOnVersions(o *object, t *translation) {
 	installs, _ := version.ParseContract(minorVersion.FindString(image.Version))
 
 	switch {
-	case isTooOld(t.input.Machine.KubernetesVersion):
+	case isKubernetesTooOld(t.input.Machine.KubernetesVersion):
 		c.warn(o, "Kubernetes %s is too old for Ichor: %s", t.input.Machine.KubernetesVersion, upgradeOrder)
 	case !installs.IsZero() && installs.Less(oldest):
 		c.warn(o, "the installer has Talos %s, which is too old for Ichor: %s", image.Version, upgradeOrder)
@@ -41,7 +41,7 @@ func (c *conversion) adviseOnVersions(o *object, t *translation) {
 	}
 }
 
-func isTooOld(release string) bool {
+func isKubernetesTooOld(release string) bool {
 	talos := version.Supported()[0].Talos()
 	kubernetes, _ := version.ParseKubernetes(release) // An invalid one was replaced with a sample.
 	newest, _ := version.NewestKubernetes(talos)

@@ -49,7 +49,7 @@ func validateEach[T metav1.Object](fs *Findings, kind string, objects []T, valid
 	}
 }
 
-// checkReplicas finds the static addresses that all Machines of a group would share.
+// checkReplicas warns if a template with several replicas has a static address, which all of them would get.
 func (fs *Findings) checkReplicas(subject *inventory.Subject, rendered inventory.Result) {
 	if !subject.IsTemplate() || subject.Replicas < 2 {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// checkCopiedHosts finds the addresses and UUIDs that remain from copying a host's manifest.
+// checkCopiedHosts reports TalosHosts with the same address or UUID, as after copying a host's manifest.
 func (fs *Findings) checkCopiedHosts() {
 	for _, host := range fs.set.TalosHosts {
 		for _, each := range hosts.Duplicates(host, fs.set.TalosHosts) {

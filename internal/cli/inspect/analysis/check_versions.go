@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// checkVersions warns of versions that a machine cannot reach although its config renders. rendered needs provenance.
+// checkVersions warns of a pinned installer, an impossible upgrade or version skew. rendered must have provenance.
 func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory.Result) {
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
 	config, configErr := configchange.Parse(rendered.Bytes)

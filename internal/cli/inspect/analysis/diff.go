@@ -101,7 +101,7 @@ var EffectOrder = []string{
 	configchange.Restart.String(), configchange.Immediate.String(), EffectNewMachinesOnly, EffectCreated, EffectUnchanged,
 }
 
-// EffectText names an effect for people. The value Reinstall, which JSON keeps, would suggest that data is lost.
+// EffectText returns an effect's display name. Reinstall is shown as Upgrade, because it would suggest data loss.
 func EffectText(effect string) string {
 	if effect == configchange.Reinstall.String() {
 		return "Upgrade"
@@ -136,7 +136,7 @@ func (m MachineDiff) ChangeLines() []string {
 // Lines describes the machine's effect, changes and notes.
 func (m MachineDiff) Lines() []string { return m.LinesFor(m.Object.String()) }
 
-// LinesFor is like Lines, under the names of the machines that share the diff.
+// LinesFor is like Lines, but its heading is names, which lists the machines that share the diff.
 func (m MachineDiff) LinesFor(names string) []string {
 	changes := indented(m.ChangeLines())
 	notes := xslices.Map(m.Notes, func(note string) string { return "  Note: " + note })
@@ -144,7 +144,7 @@ func (m MachineDiff) LinesFor(names string) []string {
 	return slices.Concat([]string{fmt.Sprintf("%s: %s", names, EffectText(m.Effect))}, changes, notes)
 }
 
-// Summary formats the result of CountChanges, and adds the Machines that are lost.
+// Summary returns one line that counts the machines that change, reboot, are replaced and are deleted.
 func Summary(machines []MachineDiff) string {
 	changed, reboots := CountChanges(machines)
 	summary := fmt.Sprintf("%d of %d change, %d with a reboot", changed, len(machines), reboots)

@@ -46,11 +46,11 @@ func edited[S any, T interface {
 
 // rejections lists the updates of a machine's objects that the API server would reject. contract is the running one.
 func (c *fileComparison) rejections(old, subject *inventory.Subject, contract string) []string {
-	notes := rejected(manifest.RefTo(machineconfig.KindCluster, subject.Cluster), changeOfTopology(old, subject))
+	notes := rejectionNotes(manifest.RefTo(machineconfig.KindCluster, subject.Cluster), changeOfTopology(old, subject))
 
 	for _, template := range c.editedTemplates {
 		if dependsOn(subject, template) {
-			notes = append(notes, rejected(template, validation.ChangeOfTemplate())...)
+			notes = append(notes, rejectionNotes(template, validation.ChangeOfTemplate())...)
 		}
 	}
 
@@ -61,19 +61,19 @@ func (c *fileComparison) rejections(old, subject *inventory.Subject, contract st
 
 	errs := validation.ChangeOfRenderedConfig(was.Spec, is.Spec, contract)
 
-	// This rule is in the CRD.
+	// The CRD enforces this rule, not the webhook, so it is repeated here.
 	if !slices.Equal(was.Spec.AddressClaims, is.Spec.AddressClaims) {
 		errs = append(errs, field.Forbidden(field.NewPath("spec", "addressClaims"), "is immutable: replace the Machine"))
 	}
 
-	return append(notes, rejected(manifest.RefTo(machineconfig.KindTalosConfig, is), errs)...)
+	return append(notes, rejectionNotes(manifest.RefTo(machineconfig.KindTalosConfig, is), errs)...)
 }
 
 // unusedEdits reports the edited templates that no existing machine depends on.
 func (c *fileComparison) unusedEdits(compared []*inventory.Subject) (diffs []MachineDiff) {
 	for _, template := range c.editedTemplates {
 		if !slices.ContainsFunc(compared, func(subject *inventory.Subject) bool { return dependsOn(subject, template) }) {
-			diffs = append(diffs, MachineDiff{Object: template, Effect: EffectImpossible, Notes: rejected(template, validation.ChangeOfTemplate())})
+			diffs = append(diffs, MachineDiff{Object: template, Effect: EffectImpossible, Notes: rejectionNotes(template, validation.ChangeOfTemplate())})
 		}
 	}
 
@@ -89,13 +89,13 @@ func dependsOn(subject *inventory.Subject, template manifest.Ref) bool {
 	return template == manifest.Ref{Kind: inventory.KindTalosConfigTemplate, Namespace: subject.Ref.Namespace, Name: subject.Template}
 }
 
-func rejected(object manifest.Ref, errs field.ErrorList) []string {
+func rejectionNotes(object manifest.Ref, errs field.ErrorList) []string {
 	return xslices.Map(errs, func(err *field.Error) string {
 		return fmt.Sprintf("the update of %s is rejected: %s: %s", object, err.Field, err.Detail)
 	})
 }
 
-// changeOfTopology applies the rules of Cluster API's webhook for a new version.
+// changeOfTopology returns the errors that Cluster API's webhook would report for a new spec.topology.version.
 func changeOfTopology(old, subject *inventory.Subject) field.ErrorList {
 	if old.Resolution.Class == nil || subject.Resolution.Class == nil {
 		return nil

@@ -73,7 +73,7 @@ func (m *MachineDiff) checkRequestedAPIs(ctx context.Context, c client.Reader, c
 	}
 
 	if err != nil {
-		m.Notes = append(m.Notes, removal.Requested(nil, err)) // The manager may reach the API server, unlike this computer.
+		m.Notes = append(m.Notes, removal.Requested(nil, err)) // Only a note: the manager may still reach the API server.
 	}
 
 	m.rejectFor(removal.Requested(apis, nil))

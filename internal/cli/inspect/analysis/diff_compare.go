@@ -138,7 +138,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 	return diff
 }
 
-// neverInstalled reports whether the changes only set an installer image that no operation runs on the node.
+// neverInstalled reports whether the changes only set an installer image, and no upgrade would install that image.
 func (s diffSide) neverInstalled(changes configchange.Changes, node nodeops.Node, forecast assess.Forecast) bool {
 	onlyImage := changes.Effect() != configchange.None && changes.OnlyInstallerImage()
 

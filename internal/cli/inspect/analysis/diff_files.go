@@ -100,7 +100,7 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	return diffs
 }
 
-// keepEndpoints ignores a new endpoint of an infrastructure cluster: Cluster API copies only the first to the Cluster.
+// keepEndpoints undoes an edit of an infrastructure cluster's endpoint and warns, as Cluster API copies it only once.
 func (c *fileComparison) keepEndpoints() {
 	for _, cluster := range c.after.set.Clusters {
 		source := c.after.set.ResolutionOf(cluster).EndpointFrom
@@ -215,7 +215,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	}
 
 	if uncheckedTopologyChanges(old, subject) {
-		diff.noteUnseen("a part of the Cluster's topology is not checked, so the change may have more effects, such as replacing the Machines")
+		diff.noteUnknownEffect("a part of the Cluster's topology is not checked, so the change may have more effects, such as replacing the Machines")
 	}
 
 	return diff, true
@@ -228,15 +228,15 @@ func uncheckedTopologyChanges(old, subject *inventory.Subject) bool {
 	return partial && (!sameTopology || !equality.Semantic.DeepEqual(old.Resolution.Class, subject.Resolution.Class))
 }
 
-// noteGaps reports the changes to what the rendered configs lack.
+// noteGaps adds notes where the diff may be incomplete: missing Secrets, unassigned values, and sample values.
 func (m *MachineDiff) noteGaps(before, after inventory.Result) {
 	if !slices.Equal(before.Unread, after.Unread) {
-		m.noteUnseen("the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, " +
+		m.noteUnknownEffect("the change touches an absent or encrypted Secret or ConfigMap, or a document that needs one, " +
 			"so it may have more effects: add the decrypted object to both sides to see them")
 	}
 
 	if !slices.Equal(before.Awaited, after.Awaited) {
-		m.noteUnseen("the change touches a document whose values are not assigned yet, so it may have more effects")
+		m.noteUnknownEffect("the change touches a document whose values are not assigned yet, so it may have more effects")
 	}
 
 	for _, sample := range after.Samples {
@@ -246,7 +246,7 @@ func (m *MachineDiff) noteGaps(before, after inventory.Result) {
 	}
 }
 
-func (m *MachineDiff) noteUnseen(note string) {
+func (m *MachineDiff) noteUnknownEffect(note string) {
 	m.Notes = append(m.Notes, note)
 
 	if m.Effect == EffectUnchanged {
@@ -273,7 +273,7 @@ func (c *fileComparison) created(subject *inventory.Subject) MachineDiff {
 	return diff
 }
 
-// installed returns the image of a node that was installed from this state. It has no version if spec.talos has none.
+// installed returns the Talos image that a node with this config would run. It has no version if spec.talos has none.
 func (s diffSide) installed() nodeops.System {
 	system := nodeops.System{Version: s.talos.Version, Schematic: s.talos.SchematicID}
 	if s.pinned.Image == "" {
@@ -294,7 +294,7 @@ func (s diffSide) installed() nodeops.System {
 func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDiff {
 	specified := before.installed()
 
-	// A conflict between the image and the version that both sides share gets a note, and is not attributed to the change.
+	// If neither the pinned image nor the version has changed, a conflict between them must not look like an upgrade.
 	if s.pinned == before.pinned && s.talos.Version == before.talos.Version {
 		specified.Version = before.talos.Version
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 )
 
-// checkFiles runs validate's checks that need no rendered config. The subjects are incomplete if a machine was named.
+// checkFiles runs the checks of validate that need no rendered config. complete is false if subjects omits machines.
 func (fs *Findings) checkFiles(renderer *inventory.Renderer, subjects []*inventory.Subject, complete bool) {
 	fs.checkObjects()
 	fs.checkCopiedHosts()
@@ -41,7 +41,7 @@ func (fs *Findings) addIntroduced(before, after *Findings) {
 	}
 }
 
-// identity is the same for a finding in two sets of files.
+// identity returns a key without the location and the machines, which matches a finding across two sets of files.
 func (f *Finding) identity() string {
 	bare := *f
 	bare.Location = nil

@@ -18,8 +18,8 @@ func onHost(subject *inventory.Subject) bool {
 	return subject.Ref.Kind == infrastructurev1.TalosHostKind
 }
 
-// release describes what happens to a host once its Machine is deleted, given both sets of files.
-func (c *fileComparison) release(old *inventory.Subject) (resets bool, outcome string) {
+// releaseOutcome describes what happens to a host once its Machine is deleted, given both sets of files.
+func (c *fileComparison) releaseOutcome(old *inventory.Subject) (resets bool, outcome string) {
 	host := cmp.Or(old.Host(c.after.set), old.Host(c.before.set))
 
 	cluster := manifest.RefTo(machineconfig.KindCluster, old.Cluster)
@@ -36,7 +36,7 @@ func (c *fileComparison) isDeleted(ref manifest.Ref) bool { return c.after.set.O
 
 // leftPool describes a host that its pool no longer selects.
 func (c *fileComparison) leftPool(old *inventory.Subject) MachineDiff {
-	resets, outcome := c.release(old)
+	resets, outcome := c.releaseOutcome(old)
 	diff := MachineDiff{Object: old.Ref, Effect: EffectDeleted}
 
 	switch {

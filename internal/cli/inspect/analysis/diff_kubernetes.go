@@ -37,7 +37,7 @@ func (m *MachineDiff) addKubernetesStep(before, after *inventory.Subject, all []
 	}
 }
 
-// checkControlPlaneStep makes the webhook's decision for a control plane that runs the earlier version on all machines.
+// checkControlPlaneStep checks a new version as the webhook would, assuming that all machines run the earlier one.
 func checkControlPlaneStep(before, after *inventory.Subject) (warning string, err error) {
 	running, _ := version.ParseKubernetes(before.ControlPlane.Spec.Version)
 	wanted, _ := version.ParseKubernetes(after.ControlPlane.Spec.Version)
@@ -51,7 +51,7 @@ func checkControlPlaneStep(before, after *inventory.Subject) (warning string, er
 	return controlplane.RunningVersions{Oldest: running, Newest: running, Served: true, Stepwise: stepwise}.CheckChange(wanted)
 }
 
-// checkInPlaceSkew finds a worker whose version keeps the in-place upgrade of its control plane from starting.
+// checkInPlaceSkew fails if the control plane upgrades in place, and a worker's kubelet does not fit the new version.
 func checkInPlaceSkew(controlPlane *inventory.Subject, all []*inventory.Subject) error {
 	spec := &controlPlane.ControlPlane.Spec
 	if controlplane.StrategyOf(spec) != controlplanev1.InPlaceRollout {

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// parseNode returns a node's config and version, or false if a comparison is impossible, which the forecast reports.
+// parseNode returns a node's config and Talos version. It returns false if either, or the desired config, is invalid.
 func (s diffSide) parseNode(node nodeops.Node) (configchange.Config, version.Talos, bool) {
 	talos, versionErr := version.ParseTalos(node.Version)
 	running, configErr := configchange.Parse(node.Active)

@@ -102,7 +102,7 @@ type nodeStorage struct {
 
 func (s *nodeStorage) readDisks() []volumes.Disk { return s.disks }
 
-// diffFromNode compares with a running node. Its old values may be secrets, so they go only to the unexported running.
+// diffFromNode compares with a running node. Its old values may be secrets, so they stay out of the printed fields.
 func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) MachineDiff {
 	diff := s.diffFrom(object, running, configchange.Config{})
 	if len(diff.Changes) == 0 {
@@ -117,14 +117,14 @@ func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) Mach
 		}
 	}
 
-	active, _ := configchange.Parse(running.Node.Active) // It has changes, so it is readable.
-	changes := s.diffFrom(object, running, active).Changes
+	active, _ := configchange.Parse(running.Node.Active)   // It has changes, so it is readable.
+	changes := s.diffFrom(object, running, active).Changes // again, this time with the old values
 	diff.running = xslices.ToMap(changes, func(change FieldDiff) (string, any) { return change.Path, change.From })
 
 	return diff
 }
 
-// machineOf returns nil for a subject that stands for a template or a MachinePool.
+// machineOf returns a subject's Machine, or nil if the subject is a template or a MachinePool.
 func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine {
 	if subject.Ref.Kind != machineconfig.KindMachine {
 		return nil
@@ -133,7 +133,7 @@ func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine
 	return manifest.Find(set.Machines, subject.Ref.Namespace, subject.Ref.Name)
 }
 
-// followControlPlane gives a Machine the spec that its control plane is about to apply in place.
+// followControlPlane updates the subject with the spec that the Machine's control plane is about to apply in place.
 func followControlPlane(set *manifest.Set, machine *clusterv1.Machine, subject *inventory.Subject) {
 	for _, tcp := range set.TalosControlPlanes {
 		if metav1.IsControlledBy(machine, tcp) && controlplane.UpdatesInPlace(&tcp.Spec, machine, subject.TalosConfig, time.Now()) {

@@ -23,7 +23,7 @@ import (
 
 const disksLost = "the data on the local disks is lost"
 
-// raise sets an effect, unless the diff has one that comes earlier in EffectOrder.
+// raise adds the notes, and sets the effect unless the diff already has a more severe one (see EffectOrder).
 func (m *MachineDiff) raise(effect string, notes ...string) {
 	m.Notes = append(m.Notes, notes...)
 
@@ -32,7 +32,7 @@ func (m *MachineDiff) raise(effect string, notes ...string) {
 	}
 }
 
-// machineCount formats Subject.Replicas.
+// machineCount formats a number of replicas. A negative one is unspecified, and gives "all Machines".
 func machineCount(replicas int32) string {
 	if replicas < 0 {
 		return "all Machines"
@@ -53,7 +53,7 @@ func (c *fileComparison) contractOfNew(subject *inventory.Subject, before diffSi
 	return contract.String()
 }
 
-// forNewMachine drops from a forecast what only a running node goes through. A new one must still be able to join.
+// forNewMachine adapts a forecast to a replacement Machine. It keeps only the problems that would stop it from joining.
 func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Forecast {
 	from, _ := version.ParseTalos(running.Node.Version)
 	to, _ := version.ParseTalos(forecast.Target.Version)
@@ -113,7 +113,7 @@ func (c *fileComparison) addReplacement(diff *MachineDiff, old *inventory.Subjec
 		return
 	}
 
-	resets, outcome := c.release(old)
+	resets, outcome := c.releaseOutcome(old)
 	diff.raise(EffectReplaced, note+"; if one runs here, "+outcome)
 
 	if resets {
@@ -128,7 +128,7 @@ func (c *fileComparison) addEditedInfrastructure(diff *MachineDiff, old, subject
 	switch same, known := c.sameInfrastructureSpec(old, subject); {
 	case same || !known || old.Infrastructure != ref:
 	case subject.Ref.Kind == machineconfig.KindMachinePool:
-		diff.noteUnseen(fmt.Sprintf("%s %s changes, and its provider decides whether that replaces the instances", ref.Kind, ref.Name))
+		diff.noteUnknownEffect(fmt.Sprintf("%s %s changes, and its provider decides whether that replaces the instances", ref.Kind, ref.Name))
 	default:
 		diff.raise(EffectNewMachinesOnly, fmt.Sprintf("%s %s changes under its name, which replaces no Machine, and which its provider may reject: "+
 			"to roll the change out, give the template a new name", ref.Kind, ref.Name))
@@ -163,7 +163,7 @@ func (c *fileComparison) addProviderSwitch(diff *MachineDiff, subject *inventory
 
 func (m *MachineDiff) addScaling(from, to int32) {
 	switch {
-	case from < 0 || to < 0:
+	case from < 0 || to < 0: // A manifest does not specify the replicas.
 	case to < from:
 		m.Deleted = int(from - to)
 		m.raise(EffectDeleted, fmt.Sprintf("replicas drops from %d to %d, which deletes %s; %s", from, to, machineCount(from-to), disksLost))
@@ -189,7 +189,7 @@ func (c *fileComparison) deleted(old *inventory.Subject) MachineDiff {
 	return diff
 }
 
-// addKeptMachines adds the changes that reach Machines which keep their earlier template, as from a shared patch.
+// addKeptMachines adds the changes that existing Machines get without a new template, such as from a shared patch.
 func (c *fileComparison) addKeptMachines(diff *MachineDiff, old, subject *inventory.Subject, before diffSide) {
 	kept := *subject
 	kept.Machine.KubernetesVersion = old.Machine.KubernetesVersion

@@ -78,7 +78,7 @@ func yamlLines(value any) []string {
 	return strings.Split(strings.TrimSuffix(string(encoded), "\n"), "\n")
 }
 
-// WithoutApplied drops the changes that a node already runs, as after a take-back. node comes from CompareWithNodes.
+// WithoutApplied drops the changes that a node already runs, as after an automatic revert. node is its live diff.
 func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
 	remaining := slices.DeleteFunc(slices.Clone(m.Changes), func(change FieldDiff) bool {
 		value, differs := node.running[change.Path]

@@ -12,13 +12,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// rebootWaits returns a note for each setting that would hold a machine's reboot up.
+// rebootWaits returns a note for each setting that would block or delay a machine's reboot.
 func rebootWaits(subject *inventory.Subject) []string {
 	if subject.ControlPlane == nil {
 		return nil
 	}
 
-	// Manifests lack the annotation that the controller sets.
+	// Assume that node operations are enabled. The controller sets that annotation, so manifests lack it.
 	tcp := *subject.ControlPlane
 	tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
 	settings := nodeops.SettingsFor(&tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: subject.Machine.Labels}})

@@ -120,13 +120,13 @@ func (fs *Findings) Add(finding Finding, machine string) {
 		finding.Location = fs.set.Locate(*finding.Object, finding.Path)
 	}
 
-	known := finding.String()
+	text := finding.String()
 
 	for _, each := range fs.all {
 		bare := *each
 		bare.Machines = nil
 
-		if each.Severity == finding.Severity && each.Accepted == finding.Accepted && bare.String() == known {
+		if each.Severity == finding.Severity && each.Accepted == finding.Accepted && bare.String() == text {
 			if machine != "" && len(each.Machines) > 0 && !slices.Contains(each.Machines, machine) {
 				each.Machines = append(each.Machines, machine)
 				slices.Sort(each.Machines)

@@ -55,9 +55,9 @@ const (
 // planReaders is how many plans are read at once, which hides the latency of a distant management cluster.
 const planReaders = 16
 
-var byAttention = []reasons.Class{reasons.NeedsUser, reasons.Wait, reasons.Progress, reasons.Done}
+var byUrgency = []reasons.Class{reasons.NeedsUser, reasons.Wait, reasons.Progress, reasons.Done}
 
-func attention(state reasons.Class) int { return slices.Index(byAttention, state) }
+func urgencyRank(state reasons.Class) int { return slices.Index(byUrgency, state) }
 
 // ListClusters returns the Clusters with a TalosControlPlane, of all namespaces if namespace is empty.
 func ListClusters(ctx context.Context, c client.Reader, namespace string) ([]clusterv1.Cluster, error) {
@@ -108,7 +108,7 @@ func ReadFleet(ctx context.Context, c client.Reader, namespace string, now time.
 	fleet.markStale(ctx, c, now)
 
 	slices.SortFunc(fleet.Clusters, func(a, b FleetRow) int {
-		return cmp.Or(cmp.Compare(attention(a.State), attention(b.State)), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Cluster, b.Cluster))
+		return cmp.Or(cmp.Compare(urgencyRank(a.State), urgencyRank(b.State)), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Cluster, b.Cluster))
 	})
 
 	return fleet, nil
@@ -144,21 +144,21 @@ func (p *ClusterPlan) State(cluster *clusterv1.Cluster) FleetRow {
 	return FleetRow{}.withStateOf(p, cluster)
 }
 
-// withStateOf selects what needs the most attention: a pause, the topology, the control plane or the nodes.
+// withStateOf returns the row with the most urgent state among a pause, the topology, the control plane and the nodes.
 func (r FleetRow) withStateOf(plan *ClusterPlan, cluster *clusterv1.Cluster) FleetRow {
-	own := plan.ControlPlane
+	tcpPlan := plan.ControlPlane
 	nodes := cmp.Or(plan.Reason, controlplanev1.NodesUnknownReason)
 
 	switch {
-	case own.Reason == controlplanev1.PlanHeldElsewhereReason:
-		return r.with(reasons.NeedsUser, own.Reason, own.Message)
+	case tcpPlan.Reason == controlplanev1.PlanHeldElsewhereReason:
+		return r.with(reasons.NeedsUser, tcpPlan.Reason, tcpPlan.Message)
 	case plan.Paused:
 		return r.with(reasons.NeedsUser, controlplanev1.PlanPausedReason, "The Cluster is paused; unpause it to continue")
 	case conditions.GetReason(cluster, clusterv1.ClusterTopologyReconciledCondition) == clusterv1.ClusterTopologyReconciledFailedReason:
 		return r.with(reasons.NeedsUser, clusterv1.ClusterTopologyReconciledFailedReason,
 			"Cluster API cannot apply the topology: "+conditions.GetMessage(cluster, clusterv1.ClusterTopologyReconciledCondition))
-	case own.Blocks() && attention(stateOf(own.Reason)) < attention(stateOf(nodes)):
-		return r.with(stateOf(own.Reason), own.Reason, own.Message)
+	case tcpPlan.Blocks() && urgencyRank(stateOf(tcpPlan.Reason)) < urgencyRank(stateOf(nodes)):
+		return r.with(stateOf(tcpPlan.Reason), tcpPlan.Reason, tcpPlan.Message)
 	default:
 		return r.with(stateOf(nodes), nodes, plan.Headline())
 	}

@@ -31,14 +31,14 @@ func ConnectNodes(ctx context.Context, c client.Reader, pool *talos.Pool, cluste
 
 // Locate returns the addresses and identities of the nodes of some Machines, in their order.
 func Locate(ctx context.Context, c client.Reader, machines []clusterv1.Machine) []talos.Machine {
-	known := make([]talos.Machine, len(machines))
+	located := make([]talos.Machine, len(machines))
 	for i := range machines {
-		if known[i] = talos.MachineOf(&machines[i]); len(known[i].Addresses) == 0 {
-			known[i].Addresses = infrastructureAddresses(ctx, c, &machines[i])
+		if located[i] = talos.MachineOf(&machines[i]); len(located[i].Addresses) == 0 {
+			located[i].Addresses = infrastructureAddresses(ctx, c, &machines[i])
 		}
 	}
 
-	return known
+	return located
 }
 
 // Connect is ConnectNodes for the given nodes, which need no Machine.
@@ -111,8 +111,8 @@ func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster
 	return bundle, rotation, err
 }
 
-// infrastructureAddresses is for providers such as Metal3, whose Machines get addresses only once the API server runs.
-// If they cannot be read, the node is reported as having no address.
+// infrastructureAddresses reads the addresses of a Machine's infrastructure machine, or returns none after an error.
+// With providers such as Metal3, the Machine itself gets them only once the API server runs.
 func infrastructureAddresses(ctx context.Context, c client.Reader, machine *clusterv1.Machine) clusterv1.MachineAddresses {
 	var addresses clusterv1.MachineAddresses
 

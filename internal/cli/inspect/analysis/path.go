@@ -21,7 +21,7 @@ import (
 // Paths are the upgrade paths of the Clusters that have opted in.
 type Paths map[*clusterv1.Cluster]*upgradepath.Path
 
-// HasUpgradePath reports whether a machine's Cluster has opted in.
+// HasUpgradePath reports whether a machine's control plane enables upgrades across several minor versions.
 func HasUpgradePath(subject *inventory.Subject) bool {
 	return subject.ControlPlane != nil && subject.ControlPlane.Spec.NodeOperations.UpgradePath.Enabled()
 }
@@ -44,7 +44,7 @@ func PathsOfMachines(set *manifest.Set) Paths {
 	return paths
 }
 
-// PathsBetween computes the paths of all machines, selected or not, whose nodes run what the earlier set specifies.
+// PathsBetween computes each Cluster's upgrade path, assuming that the nodes run the versions in before.
 func PathsBetween(before, after *manifest.Set) Paths {
 	paths := Paths{}
 
@@ -131,7 +131,7 @@ func (p Paths) Stops(subject *inventory.Subject) []upgradepath.Versions {
 	return p.of(subject).Stops(pathName(subject))
 }
 
-// describe adds the whole path to the diff of a machine that takes part in it.
+// describe adds the upgrade path to a machine's diff. The change is Impossible if the path ends before its target.
 func (p Paths) describe(diff *MachineDiff, subject *inventory.Subject) {
 	path := p.of(subject)
 	endsShort := path.EndsShort(pathName(subject))
@@ -145,7 +145,7 @@ func (p Paths) describe(diff *MachineDiff, subject *inventory.Subject) {
 	}
 }
 
-// earlyRollout warns if Cluster API would give a template's machines a Kubernetes version before the path gets there.
+// earlyRollout returns a warning if a worker template has a Kubernetes version that only a later hop reaches, or "".
 func (p Paths) earlyRollout(subject *inventory.Subject) string {
 	path := p.of(subject)
 

@@ -62,24 +62,24 @@ func (p *ClusterPlan) Headline() string {
 
 // Remark returns what else holds up the cluster: a pause, or the control plane's own plan. It is empty if nothing does.
 func (p *ClusterPlan) Remark() string {
-	own := p.ControlPlane
+	tcpPlan := p.ControlPlane
 
 	// A maintenance window can block both the nodes and a Machine's replacement, so there the messages must match too.
-	repeatsNodes := own.Reason == p.Reason && (own.Reason != controlplanev1.OutsideWindowReason || own.Message == p.Message)
+	repeatsNodes := tcpPlan.Reason == p.Reason && (tcpPlan.Reason != controlplanev1.OutsideWindowReason || tcpPlan.Message == p.Message)
 
 	switch {
-	case own.Reason == controlplanev1.PlanHeldElsewhereReason:
-		return own.Message
+	case tcpPlan.Reason == controlplanev1.PlanHeldElsewhereReason:
+		return tcpPlan.Message
 	case p.Paused:
 		return "The Cluster is paused. This is the last plan before the pause; unpause it to continue"
-	case own.Blocks() && !repeatsNodes && own.Reason != controlplanev1.PlanUpToDateReason:
-		return "The TalosControlPlane reports: " + own.Message
+	case tcpPlan.Blocks() && !repeatsNodes && tcpPlan.Reason != controlplanev1.PlanUpToDateReason:
+		return "The TalosControlPlane reports: " + tcpPlan.Message
 	default:
 		return ""
 	}
 }
 
-// Watch describes a running watch, or returns "".
+// Watch returns a sentence about the period in which the last config change can still be reverted, or "" outside it.
 func (p *ClusterPlan) Watch(now time.Time) string {
 	if !now.Before(p.WatchedUntil) || p.Stale != "" || p.Paused {
 		return ""
@@ -91,8 +91,8 @@ func (p *ClusterPlan) Watch(now time.Time) string {
 // leaseMargin allows for this computer's clock, and for the restart of an API server.
 const leaseMargin = 45 * time.Second
 
-// Staleness reports that a plan's manager no longer runs, or returns "". It reads the leader's Lease, because an idle
-// manager writes nothing else.
+// Staleness returns a message if the manager that published a plan no longer runs, or "". leader is NAMESPACE/NAME of
+// its leader election Lease, which is all that an idle manager writes. It is empty without leader election.
 func Staleness(ctx context.Context, c client.Reader, leader string, now time.Time) (string, error) {
 	namespace, name, elected := strings.Cut(leader, "/")
 	if !elected {

@@ -44,14 +44,14 @@ func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, all []*inven
 	case kind == machineconfig.KindMachine || len(r.causes) == 0:
 		return groupRollout{}
 	case kind == inventory.KindTalosControlPlane:
-		c.ofControlPlane(&r, old, subject, contract)
+		c.predictControlPlane(&r, old, subject, contract)
 	case kind == inventory.KindMachineSet || old.Replicas == 0 || subject.Replicas == 0:
 		r.treatment = controlplane.OnDelete
 	case kind == machineconfig.KindMachinePool:
 		r.treatment = controlplane.Replace
 		r.notes = []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
 	default:
-		c.ofDeployment(&r, old, subject, all)
+		c.predictDeployment(&r, old, subject, all)
 	}
 
 	return r
@@ -68,19 +68,19 @@ func templateChanges(old, subject *inventory.Subject) (causes []string) {
 	add(old.Template != subject.Template || !equality.Semantic.DeepEqual(old.TalosConfig.Spec, subject.TalosConfig.Spec), "bootstrap config")
 	add(old.Infrastructure != subject.Infrastructure, "infrastructure template")
 	add(old.FailureDomain != subject.FailureDomain, "failure domain")
-	add(isForced(old, subject), "rollout.after "+subject.RolloutAfter.UTC().Format(time.RFC3339))
+	add(hasNewRolloutAfter(old, subject), "rollout.after "+subject.RolloutAfter.UTC().Format(time.RFC3339))
 
 	return causes
 }
 
-func isForced(old, subject *inventory.Subject) bool {
+func hasNewRolloutAfter(old, subject *inventory.Subject) bool {
 	after := subject.RolloutAfter.Time
 
 	return controlplane.RolloutIsDue(after, old.RolloutAfter.Time, after)
 }
 
-// ofControlPlane asks the control plane's planner about a Machine that was created from the earlier spec.
-func (c *fileComparison) ofControlPlane(r *groupRollout, old, subject *inventory.Subject, contract string) {
+// predictControlPlane fills in r by running the planner on a made-up Machine that was created from the earlier spec.
+func (c *fileComparison) predictControlPlane(r *groupRollout, old, subject *inventory.Subject, contract string) {
 	template := old.Infrastructure
 	if same, _ := c.sameInfrastructureSpec(old, subject); same {
 		template = subject.Infrastructure
@@ -107,7 +107,7 @@ func (c *fileComparison) ofControlPlane(r *groupRollout, old, subject *inventory
 	}
 }
 
-func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.Subject, all []*inventory.Subject) {
+func (c *fileComparison) predictDeployment(r *groupRollout, old, subject *inventory.Subject, all []*inventory.Subject) {
 	owner := subject.Owner()
 	spec := &manifest.Find(c.after.set.MachineDeployments, owner.Namespace, owner.Name).Spec
 	strategy := spec.Rollout.Strategy
@@ -133,11 +133,11 @@ func enablesExtension(set *manifest.Set, namespace string) bool {
 	})
 }
 
-// keepsInfrastructure is false if Cluster API needs new infrastructure machines, whatever the runtime extension says.
+// keepsInfrastructure reports whether the infrastructure machines can stay, which an in-place update requires.
 func (c *fileComparison) keepsInfrastructure(old, subject *inventory.Subject) bool {
 	sameSpec, _ := c.sameInfrastructureSpec(old, subject)
 
-	return (sameSpec || old.Infrastructure == subject.Infrastructure) && old.FailureDomain == subject.FailureDomain && !isForced(old, subject)
+	return (sameSpec || old.Infrastructure == subject.Infrastructure) && old.FailureDomain == subject.FailureDomain && !hasNewRolloutAfter(old, subject)
 }
 
 // extensionAccepts predicts the answer of the runtime extension for the subject's MachineDeployment.
@@ -160,7 +160,7 @@ func (c *fileComparison) extensionAccepts(old, subject *inventory.Subject, all [
 		}
 	}
 
-	// Files do not show whether node operations are activated. If not, no more Machines are replaced than predicted.
+	// Files do not show whether node operations are enabled, so assume so. If they are not, no more Machines are replaced.
 	activated := subject.ControlPlane.DeepCopy()
 	metav1.SetMetaDataAnnotation(&activated.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 

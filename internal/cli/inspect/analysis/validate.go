@@ -111,8 +111,8 @@ func (fs *Findings) Subjects(ignored func(message string)) []*inventory.Subject 
 	return subjects
 }
 
-// AddUnchecked adds an error for each Cluster in files that has none of the machines, unless another error may be the
-// cause. A Cluster of another provider only gets a note if it stands beside Ichor's.
+// AddUnchecked adds an error for each Cluster in files that has no machine in subjects, unless an earlier error may be
+// the cause. Another provider's Cluster only gets a note, provided that the input also has Ichor's machines.
 func (fs *Findings) AddUnchecked(subjects []*inventory.Subject, note func(message string)) {
 	if fs.set.Live || fs.Count(SeverityError) > 0 {
 		return

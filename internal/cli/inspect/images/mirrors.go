@@ -24,8 +24,8 @@ func registriesOf(c config.Provider) Registries {
 	return Registries{registries.Of(c.Documents()), c.TrustedRoots().ExtraTrustedRootCertificates()}
 }
 
-// endpoints returns where a node looks for the images of a host, without the fallback to a public registry. A host that
-// serves as a mirror, or has its own credentials or TLS settings, is private.
+// endpoints returns the mirrors of a registry host. Without any, it returns the host itself, but only if that is
+// private: it serves as a mirror, or has its own credentials or TLS settings.
 func (r Registries) endpoints(host string) []registries.Endpoint {
 	mirrors := r.Endpoints(r.MirrorFor(host))
 	private := r.IsEndpoint(host) || (host != registries.DockerHub && r.HasSettings(host))

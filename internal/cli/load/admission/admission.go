@@ -168,7 +168,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, v.structural, u.Object)...)
 
 	// Like the API server, skip CEL rules after type errors, which would make them fail.
-	if !blocksRules(errs) {
+	if !preventsCELRules(errs) {
 		broken, _ := v.rules.Validate(context.Background(), nil, v.structural, u.Object, nil, celconfig.RuntimeCELCostBudget)
 		errs = append(errs, broken...)
 	}
@@ -184,7 +184,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	return slices.Compact(findings), nil
 }
 
-func blocksRules(errs field.ErrorList) bool {
+func preventsCELRules(errs field.ErrorList) bool {
 	return slices.ContainsFunc(errs, func(err *field.Error) bool {
 		return slices.Contains([]field.ErrorType{
 			field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong, field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid,

@@ -55,7 +55,7 @@ var document = regexp.MustCompile(`^spec\.documents\[\d+\]$`)
 func describe(err *field.Error, object map[string]any) string {
 	detail := strings.TrimPrefix(err.Detail, err.Field+" in body ")
 
-	switch err.Type { //nolint:exhaustive // the others have a detail that says all
+	switch err.Type { //nolint:exhaustive // For the other types, the detail is enough.
 	case field.ErrorTypeRequired:
 		return prose.JoinNonEmpty(": ", "must be set", detail)
 	case field.ErrorTypeNotSupported:

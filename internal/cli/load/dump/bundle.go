@@ -47,7 +47,7 @@ func (f *folder) isBundleExtra(name string) bool {
 	return err == nil
 }
 
-// usedResource returns the resource whose path appears in s, or "" if verdicts do not use it.
+// usedResource returns the name of the API resource whose path appears in s, or "" if no storage check reads it.
 func usedResource(s string) string {
 	if match := resourcePath.FindStringSubmatch(s); match != nil && longhornapi.UsesResource(match[1]) {
 		return match[1]
@@ -60,7 +60,7 @@ func isUnusedResource(name string) bool {
 	return resourceFile.MatchString(name) && usedResource(name) == "" && path.Base(name) != bundlePods
 }
 
-// readErrorLog finds resources that the bundle failed to collect. They have no file, like resources without objects.
+// readErrorLog records a resource that the support bundle failed to collect, which would otherwise look empty.
 func (l *loader) readErrorLog(log io.Reader) error {
 	lines := bufio.NewScanner(log)
 	lines.Buffer(nil, maxObjectSize)

@@ -56,7 +56,7 @@ func (d *document) addItem(value any) error {
 	item := asObject(value)
 	handle := d.addObject
 	if untyped := item.GetAPIVersion() == "" && item.GetKind() == ""; untyped && item.GetName() != "" {
-		handle = d.hold
+		handle = d.keepUntyped
 	}
 
 	if err := handle(item); err != nil {
@@ -68,7 +68,7 @@ func (d *document) addItem(value any) error {
 	return nil
 }
 
-func (d *document) hold(item *unstructured.Unstructured) error {
+func (d *document) keepUntyped(item *unstructured.Unstructured) error {
 	data, err := json.Marshal(item.Object)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (d *document) addObject(object *unstructured.Unstructured) error {
 	return d.add(object)
 }
 
-// finish receives the document without the items that were already added.
+// finish handles a parsed document, from which the already added list items are missing. It is an object or a list.
 func (d *document) finish(value any) error {
 	object := asObject(value)
 	_, isList := object.Object[itemsKey]

@@ -64,7 +64,7 @@ func (l *loader) readFolder(root string, tree fs.FS) error {
 	return nil
 }
 
-// visit adds a file to files or to skipped, unless it cannot hold an object that verdicts need.
+// visit is a WalkDirFunc that lists each file to read or to report as skipped. It ignores logs and unused resources.
 func (f *folder) visit(name string, entry fs.DirEntry, err error) error {
 	if err != nil || name == "." {
 		return err

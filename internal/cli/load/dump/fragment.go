@@ -84,7 +84,7 @@ func hasAnchor(node *yamlv4.Node) bool {
 	return node.Anchor != "" || slices.ContainsFunc(node.Content, hasAnchor)
 }
 
-// explain replaces the parser's error, which can quote a Secret.
+// explain returns an error with the line of a syntax problem. It replaces the parser's, which can quote a Secret.
 func (f *fragment) explain() error {
 	err := yamlv4.Unmarshal(f.text, &yamlv4.Node{})
 	if err == nil {

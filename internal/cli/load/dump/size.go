@@ -46,7 +46,7 @@ func (l *loader) reserve(size int64) error {
 func measure(r io.Reader, limit int64) (content *io.SectionReader, release func(), err error) {
 	if file, ok := r.(*os.File); ok {
 		switch info, err := file.Stat(); {
-		case err != nil || !info.Mode().IsRegular():
+		case err != nil || !info.Mode().IsRegular(): // Read it as a pipe, below.
 		case info.Size() > limit:
 			return nil, nil, errTooLarge
 		default:
@@ -66,7 +66,7 @@ func measure(r io.Reader, limit int64) (content *io.SectionReader, release func(
 	return spool(io.MultiReader(bytes.NewReader(start), r), limit)
 }
 
-// spool copies a pipe to a temporary file. That reaches the limit in seconds, whereas decoding would take minutes.
+// spool copies a pipe to a temporary file, so that oversized input is rejected in seconds and before it is decoded.
 func spool(r io.Reader, limit int64) (content *io.SectionReader, release func(), err error) {
 	file, err := os.CreateTemp("", "ichor-dump-")
 	if err != nil {

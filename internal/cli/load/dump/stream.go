@@ -121,7 +121,7 @@ func (s *stream) appendLine(text []byte) ([]byte, error) {
 	return append(text, '\n'), nil
 }
 
-// skip consumes bytes that were peeked, which cannot fail.
+// skip discards count bytes. The caller has peeked at them, so it cannot fail.
 func (s *stream) skip(count int) { _, _ = s.in.Discard(count) }
 
 func (s *stream) skipByte(b byte) {
@@ -142,7 +142,7 @@ func lineLength(data []byte) int {
 func isBlank(line []byte) bool {
 	content := bytes.TrimLeft(line, " \t")
 	if len(content) == 0 {
-		return len(line) < lookahead
+		return len(line) < lookahead // A longer line may have content beyond what was peeked.
 	}
 
 	return content[0] == '#'

@@ -33,10 +33,10 @@ func (c Connection) Connect() (client.WithWatch, string, error) {
 		return nil, "", fmt.Errorf("load the kubeconfig: %w", err)
 	}
 
-	config.QPS = -1
+	config.QPS = -1 // no client-side rate limit
 	config.WarningHandler = rest.NoWarnings{}
 
-	// The user agent names the field manager. It defaults to the binary's name, and Flux removes kubectl-ichor's fields.
+	// The user agent names the field manager. It must not be kubectl-ichor, because Flux removes kubectl's fields.
 	config.UserAgent = "clusterctl-ichor"
 
 	namespace, _, err := c.ToRawKubeConfigLoader().Namespace()

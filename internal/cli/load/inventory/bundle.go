@@ -39,14 +39,14 @@ type bundle struct {
 // user-provided one, and falls back to a throwaway bundle that is generated later.
 func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterConfig) (*bundle, error) {
 	cluster := manifest.RefTo(machineconfig.KindCluster, subject.Cluster)
-	if known, ok := r.ownBundles[cluster]; ok {
-		return known, nil
+	if cached, ok := r.ownBundles[cluster]; ok {
+		return cached, nil
 	}
 
-	// Both sides of a comparison use the bundle that was found first, unless it is real and this side has its own.
-	known := r.bundles[cluster]
-	if known != nil && (known.throwaway || userSecret(r.set, config) == nil) {
-		return known, nil
+	// In a comparison, reuse the other side's bundle, unless that is a real one and this side has a user's Secret too.
+	cached := r.bundles[cluster]
+	if cached != nil && (cached.throwaway || userSecret(r.set, config) == nil) {
+		return cached, nil
 	}
 
 	found := &bundle{cluster: cluster}
@@ -61,8 +61,8 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 		return nil, err
 	}
 
-	if known != nil && known.rotatedFrom(found) {
-		found = known
+	if cached != nil && cached.rotatedFrom(found) {
+		found = cached
 	}
 
 	r.bundles[cluster] = found
@@ -71,7 +71,7 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 	return found, nil
 }
 
-// rotatedFrom reports whether another bundle is the source of this one, from before a CA rotation.
+// rotatedFrom reports whether b is the result of a CA rotation of other.
 func (b *bundle) rotatedFrom(other *bundle) bool {
 	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
 }

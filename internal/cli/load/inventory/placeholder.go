@@ -32,7 +32,7 @@ func placeholder(object machineconfig.ObjectKey, observed inputs.Observed, bundl
 	return machineconfig.SecretObject(&corev1.Secret{Data: data})
 }
 
-// placeholderForm keeps manifests, files and registry logins parsable, so that the rest of their document is checked.
+// placeholderForm returns a format for a field's placeholder that Talos can parse, so that the document is checked.
 func placeholderForm(field string) string {
 	switch {
 	case field == "/manifest", strings.HasPrefix(field, "/cluster/inlineManifests/"):

@@ -26,7 +26,7 @@ type missingReference struct {
 	digest string
 }
 
-// renderWithPlaceholders uses placeholders for missing objects, and omits the documents in which Talos rejects them.
+// renderWithPlaceholders renders with placeholders for missing objects, and retries without the documents that fail.
 func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (machineconfig.Config, error), input machineconfig.Input, refs []missingReference, result *Result) error {
 	var omitted []machineconfig.ObjectKey
 
@@ -35,7 +35,7 @@ func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (mach
 	}
 
 	for {
-		result.Input = without(input, omitted)
+		result.Input = withoutDocumentsUsing(input, omitted)
 
 		var err error
 
@@ -162,8 +162,7 @@ func objectsOf(refs []missingReference) []machineconfig.ObjectKey {
 	return xslices.Map(refs, func(each missingReference) machineconfig.ObjectKey { return each.object })
 }
 
-// without omits the documents that refer to any of the objects.
-func without(input machineconfig.Input, objects []machineconfig.ObjectKey) machineconfig.Input {
+func withoutDocumentsUsing(input machineconfig.Input, objects []machineconfig.ObjectKey) machineconfig.Input {
 	if len(objects) > 0 {
 		input.Patches = slices.Clone(input.Patches)
 		for i, patch := range input.Patches {

@@ -37,10 +37,10 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	}
 
 	attempt := func(ipv6Mask int) (Result, error) {
-		own := *subject
-		samples := append(own.sampleEndpoint(r.AllowMissing), own.sampleAddresses(ipv6Mask)...)
+		sampled := *subject
+		samples := append(sampled.sampleEndpoint(r.AllowMissing), sampled.sampleAddresses(ipv6Mask)...)
 
-		result, err := r.render(&own, provenance)
+		result, err := r.render(&sampled, provenance)
 		result.Samples = samples
 
 		return result, err
@@ -49,7 +49,7 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	result, err := attempt(0)
 
 	// The IP family of an IPAM claim is unknown, so try each combination: a set bit makes that claim IPv6.
-	for ipv6Mask := 1; err != nil && ipv6Mask < 1<<min(len(subject.openClaims()), maxMixedClaims); ipv6Mask++ {
+	for ipv6Mask := 1; err != nil && ipv6Mask < 1<<min(len(subject.unallocatedClaims()), maxMixedClaims); ipv6Mask++ {
 		if other, otherErr := attempt(ipv6Mask); otherErr == nil {
 			return other, nil
 		}
@@ -58,8 +58,8 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	return result, err
 }
 
-// sampleEndpoint gives the subject a copy of its Cluster with an endpoint, if an infrastructure provider is yet to set
-// that. allowMissing does so without a provider too.
+// sampleEndpoint replaces the subject's Cluster with a copy that has a sample endpoint, if an infrastructure provider
+// has yet to set one, and returns that sample. With allowMissing, it needs no provider.
 func (s *Subject) sampleEndpoint(allowMissing bool) []Sample {
 	endpoint := s.Cluster.Spec.ControlPlaneEndpoint
 
@@ -76,7 +76,7 @@ func (s *Subject) sampleEndpoint(allowMissing bool) []Sample {
 	return []Sample{{manifest.RefTo(machineconfig.KindCluster, s.Cluster), "spec.controlPlaneEndpoint", sample.String()}}
 }
 
-func (s *Subject) openClaims() []bootstrapv1.AddressClaim {
+func (s *Subject) unallocatedClaims() []bootstrapv1.AddressClaim {
 	if values.OfConfig(s.TalosConfig) != nil {
 		return nil
 	}
@@ -84,14 +84,14 @@ func (s *Subject) openClaims() []bootstrapv1.AddressClaim {
 	return s.TalosConfig.Spec.AddressClaims
 }
 
-// sampleAddresses gives the subject a copy of its TalosConfig with addresses from the ranges for benchmarks. The bits
-// of ipv6Mask select each claim's family.
+// sampleAddresses replaces the subject's TalosConfig with a copy that has a sample for each unallocated address claim.
+// The samples are from the ranges reserved for benchmarks. A set bit in ipv6Mask makes that claim IPv6.
 func (s *Subject) sampleAddresses(ipv6Mask int) []Sample {
 	var samples []Sample
 
 	allocated := values.Set{}
 
-	for i, claim := range s.openClaims() {
+	for i, claim := range s.unallocatedClaims() {
 		form := "198.18.%d.1"
 		prefix := int32(24)
 		if ipv6Mask>>(i%maxMixedClaims)&1 == 1 {

@@ -94,7 +94,7 @@ func (m *MissingError) Error() string {
 	return fmt.Sprintf("%s is not in the input: add its manifest, or correct the reference", m.Ref)
 }
 
-// MissingErrors splits the error of Subjects.
+// MissingErrors returns the MissingErrors that the error of Subjects joins.
 func MissingErrors(err error) (all []*MissingError) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, each := range joined.Unwrap() {
@@ -281,7 +281,7 @@ func templated(kind string, owner metav1.Object, clusterName string, template cl
 	}
 }
 
-// templateName names the machine that stands for an owner's Machines. Like theirs, it is shortened to fit a hostname.
+// templateName names the placeholder for an owner's Machines, shortened to fit a hostname as real Machine names are.
 func templateName(owner string) string {
 	const suffix = "-template"
 
@@ -415,8 +415,8 @@ func inTemplate(path string) string {
 	return "spec.template." + path
 }
 
-// versionOf returns the Kubernetes version that a Machine is to run. That is its TalosControlPlane's if it has none,
-// and for the control-plane Machines in the files of an adopted cluster, which are applied only once.
+// versionOf returns a Machine's Kubernetes version, or its TalosControlPlane's if it has none. The latter also wins for
+// an adopted cluster's control-plane Machines in files, because those are applied once and never updated.
 func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
 	cluster := manifest.Find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
 	if cluster == nil {

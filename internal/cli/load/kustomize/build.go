@@ -100,7 +100,7 @@ func (l *localFiles) ReadFile(file string) (data []byte, err error) {
 	return data, nil
 }
 
-// CleanedAbs keeps the name of a kustomization that is a symbolic link, by which ReadFile recognizes it.
+// CleanedAbs resolves a path, but keeps the file name of a linked kustomization, by which ReadFile recognizes it.
 func (l *localFiles) CleanedAbs(path string) (filesys.ConfirmedDir, string, error) {
 	if IsKustomization(path) {
 		return filesys.ConfirmedDir(Resolved(filepath.Dir(path))), filepath.Base(path), nil

@@ -79,7 +79,7 @@ func Inputs(kustomization string) []Input {
 	return inputs
 }
 
-// unmarshal leaves the report of an error to the build.
+// unmarshal decodes YAML, and reports whether that succeeded. It drops the error, because the build reports it.
 func unmarshal(data []byte, into any) bool {
 	return yamlsyntax.CheckAliases(data) == nil && sigsyaml.Unmarshal(data, into) == nil
 }

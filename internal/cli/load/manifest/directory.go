@@ -66,7 +66,7 @@ func listDirectory(directory string, recursive bool) (listing, error) {
 		}
 
 		switch path := filepath.Join(directory, relative); {
-		case entry.IsDir() && recursive && entry.Name() != ".git":
+		case entry.IsDir() && recursive && entry.Name() != ".git": // descend
 		case entry.IsDir():
 			found.skipped = append(found.skipped, path)
 
@@ -98,7 +98,7 @@ func linksToDirectory(path string) bool {
 	return err == nil && target.IsDir()
 }
 
-// noteUnread reports a skipped subdirectory, unless all of its manifests were read under other arguments.
+// noteUnread prints a note about a skipped subdirectory that has manifests which no other argument has included.
 func (f Files) noteUnread(directory string, read map[string]bool) {
 	if hidden := strings.HasPrefix(filepath.Base(directory), "."); hidden {
 		return // .git and .github hold no manifests

@@ -19,7 +19,7 @@ func normalize(data []byte) []byte {
 	}
 
 	if !bytes.Contains(data, []byte("\n")) {
-		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n")) // The lines end in a bare CR.
 	}
 
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))

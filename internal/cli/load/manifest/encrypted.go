@@ -13,16 +13,16 @@ import (
 )
 
 // Encrypted reports whether the object is still encrypted with SOPS.
-func (o *Object) Encrypted() bool { return o.sealed || isEncrypted(o.content) }
+func (o *Object) Encrypted() bool { return o.hadSOPSMetadata || isEncrypted(o.content) }
 
 // hidesContent reports whether an object has encrypted values, or has SOPS metadata and may be a Secret.
 func (o *Object) hidesContent() bool {
 	mayBeSecret := o.Kind == "Secret" || o.Kind == ""
 
-	return hasCiphertext(o.content) || (o.sealed && mayBeSecret)
+	return hasCiphertext(o.content) || (o.hadSOPSMetadata && mayBeSecret)
 }
 
-// isEncrypted also checks the values, because List items have no SOPS metadata, and a tool may have dropped it.
+// isEncrypted reports whether content has SOPS metadata or, like an encrypted List item, only encrypted values.
 func isEncrypted(content map[string]any) bool {
 	_, hasMetadata := content["sops"].(map[string]any)
 
@@ -42,7 +42,7 @@ func hasCiphertext(value any) bool {
 	}
 }
 
-// objects parses a file. If it is encrypted, it returns the decrypted objects, or the encrypted ones with the cause.
+// objects parses a file, and decrypts it with SOPS if needed. If that fails, the objects have a DecryptError.
 func (f file) objects(namespace string) ([]*Object, error) {
 	objects, err := f.parse(namespace)
 	if !slices.ContainsFunc(objects, (*Object).Encrypted) {
@@ -59,8 +59,8 @@ func (f file) objects(namespace string) ([]*Object, error) {
 		object.DecryptError = cause
 
 		// sops adds its metadata to every document of a file, and removes it when it decrypts.
-		_, object.sealed = object.content["sops"].(map[string]any)
-		if object.sealed {
+		_, object.hadSOPSMetadata = object.content["sops"].(map[string]any)
+		if object.hadSOPSMetadata {
 			delete(object.content, "sops")
 		}
 	}

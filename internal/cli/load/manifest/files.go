@@ -195,7 +195,7 @@ type chunk struct {
 	commented bool
 }
 
-// trim drops lines without content from the front.
+// trim drops leading blank lines, comments, directives and "..." markers, and records whether it dropped a comment.
 func (c *chunk) trim() {
 	for len(c.text) > 0 {
 		text := strings.TrimSpace(c.text[0])

@@ -13,21 +13,22 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// ownGroup matches the apiVersion of an object of Cluster API or Ichor.
-var ownGroup = regexp.MustCompile(`(cluster\.x-k8s\.io|ichor\.maesh\.dev)/v\d`)
+// clusterAPIOrIchorGroup matches the apiVersion of an object of Cluster API or Ichor.
+var clusterAPIOrIchorGroup = regexp.MustCompile(`(cluster\.x-k8s\.io|ichor\.maesh\.dev)/v\d`)
 
 // isForeign reports whether an unparsable file that the user has not named is another tool's, such as Helm values.
 func (f Files) isForeign(input file) bool {
 	return f.SkipForeign && !slices.Contains(f.Names, input.name) && !slices.ContainsFunc(Split(input.name, input.data), Document.resemblesManifest)
 }
 
-// resemblesManifest is also true for a faulty manifest, and false for a template that defines no part of a cluster.
+// resemblesManifest reports whether a document looks like a Kubernetes object, even an invalid one. An unparsable
+// template counts only if it mentions an API group of Cluster API or Ichor.
 func (d Document) resemblesManifest() bool {
 	var content any
 
 	isTemplate := bytes.Contains(d.Data, []byte("{{"))
 	if yamlsyntax.CheckAliases(d.Data) != nil || sigsyaml.Unmarshal(d.Data, &content) != nil {
-		return ownGroup.Match(d.Data) || (!isTemplate && bytes.Contains(d.Data, []byte("apiVersion")))
+		return clusterAPIOrIchorGroup.Match(d.Data) || (!isTemplate && bytes.Contains(d.Data, []byte("apiVersion")))
 	}
 
 	if items, isList := content.([]any); isList {
@@ -48,5 +49,5 @@ func resemblesObject(content any) bool {
 	isObject := has("apiVersion", "kind") && has("metadata", "spec", "items")
 	lacksType := has("metadata") && has("spec", "data", "stringData")
 
-	return isObject || lacksType || ownGroup.MatchString(fmt.Sprint(fields["apiVersion"]))
+	return isObject || lacksType || clusterAPIOrIchorGroup.MatchString(fmt.Sprint(fields["apiVersion"]))
 }

@@ -42,10 +42,10 @@ func CheckGroups(documents []Document, rules *admission.Rules) error {
 	return errors.Join(errs...)
 }
 
-// wrongGroups finds one of Ichor's kinds in another API group, as the object itself or in a reference of a cluster's
-// object. Either would pass for another provider's, and be left out of the machine configs.
-func wrongGroups(object *Object, own []schema.GroupVersionKind) []Problem {
-	if api, wrong := apiOf(object.GVK.GroupKind(), own); wrong {
+// wrongGroups reports an object, or a reference in it, that has one of Ichor's kinds with another API group. It would
+// be mistaken for another provider's, and be left out of the machine configs.
+func wrongGroups(object *Object, ichorKinds []schema.GroupVersionKind) []Problem {
+	if api, wrong := apiOf(object.GVK.GroupKind(), ichorKinds); wrong {
 		return []Problem{{Object: object, Field: "apiVersion", Message: fmt.Sprintf("is %s, but the kind belongs to Ichor: use %s", object.GVK.GroupVersion(), api)}}
 	}
 
@@ -53,14 +53,14 @@ func wrongGroups(object *Object, own []schema.GroupVersionKind) []Problem {
 		return nil
 	}
 
-	return wrongReferences(object, "spec", object.content["spec"], own)
+	return wrongReferences(object, "spec", object.content["spec"], ichorKinds)
 }
 
 // wrongReferences finds the references below a value that name one of Ichor's kinds with another API group.
-func wrongReferences(object *Object, path string, value any, own []schema.GroupVersionKind) (problems []Problem) {
+func wrongReferences(object *Object, path string, value any, ichorKinds []schema.GroupVersionKind) (problems []Problem) {
 	items, _ := value.([]any)
 	for i, item := range items {
-		problems = append(problems, wrongReferences(object, fmt.Sprintf("%s[%d]", path, i), item, own)...)
+		problems = append(problems, wrongReferences(object, fmt.Sprintf("%s[%d]", path, i), item, ichorKinds)...)
 	}
 
 	fields, _ := value.(map[string]any)
@@ -69,13 +69,13 @@ func wrongReferences(object *Object, path string, value any, own []schema.GroupV
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		written, _ := fields[key].(string)
 		if (key != "apiGroup" && key != "apiVersion") || written == "" {
-			problems = append(problems, wrongReferences(object, path+"."+key, fields[key], own)...)
+			problems = append(problems, wrongReferences(object, path+"."+key, fields[key], ichorKinds)...)
 
 			continue
 		}
 
 		group, _, _ := strings.Cut(written, "/")
-		if api, wrong := apiOf(schema.GroupKind{Group: group, Kind: kind}, own); wrong {
+		if api, wrong := apiOf(schema.GroupKind{Group: group, Kind: kind}, ichorKinds); wrong {
 			problems = append(problems, Problem{
 				Object: object, Field: path + "." + key, Message: fmt.Sprintf("is %s, but %s belongs to Ichor: use the API group %s", written, kind, api.Group),
 			})
@@ -86,10 +86,10 @@ func wrongReferences(object *Object, path string, value any, own []schema.GroupV
 }
 
 // apiOf returns Ichor's API for a kind or its list, and whether the kind has another group by mistake.
-func apiOf(written schema.GroupKind, own []schema.GroupVersionKind) (api schema.GroupVersion, wrong bool) {
+func apiOf(written schema.GroupKind, ichorKinds []schema.GroupVersionKind) (api schema.GroupVersion, wrong bool) {
 	written.Kind = strings.TrimSuffix(written.Kind, "List")
 
-	for _, gvk := range own {
+	for _, gvk := range ichorKinds {
 		if gvk.Kind == written.Kind {
 			return gvk.GroupVersion(), gvk.Group != written.Group && !slices.Contains(convertibleKinds, written)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// build returns the output of each kustomization. Its lines are not those of any file, and its name shows that.
+// build returns each kustomization's output as a file named "DIR (built)", because its lines match no real file.
 func (f Files) build() (built []file, err error) {
 	for _, directory := range f.Kustomizations {
 		data, failed := kustomize.Builder{}.Build(directory)

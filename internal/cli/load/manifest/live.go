@@ -60,7 +60,7 @@ func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(
 	return set, nil
 }
 
-// FromObjects returns a Set that is treated like one from files, of objects that an API server has accepted.
+// FromObjects returns a Set of objects that an API server has accepted. Unlike that of LoadLive, it is not Live.
 func FromObjects(items []*unstructured.Unstructured) *Set {
 	set := &Set{objects: map[Ref]*Object{}, generations: map[Ref]int64{}}
 

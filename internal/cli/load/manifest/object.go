@@ -51,8 +51,8 @@ type Object struct {
 	// DecryptError is why the object's file is still encrypted, and what to do.
 	DecryptError error
 
-	// sealed is true if the object had metadata of SOPS, which content then lacks.
-	sealed bool
+	// hadSOPSMetadata is true if the object had metadata of SOPS, which content then lacks.
+	hadSOPSMetadata bool
 
 	content map[string]any
 	node    *yaml.Node
@@ -143,7 +143,8 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 	return node, data, nil
 }
 
-// decodeUnpadded is decode without scanning the padding, which takes quadratic time and matters only for an error.
+// decodeUnpadded is a faster decode: it skips the leading newlines that align line numbers with the file, and shifts
+// the nodes instead. After an error, it decodes with them, so that the message has the right line.
 func (d Document) decodeUnpadded() (*yaml.Node, []byte, error) {
 	padding := d.Line - 1
 

@@ -28,7 +28,7 @@ type Resolution struct {
 	EndpointFrom *Object
 }
 
-// ResolutionOf returns the zero value for a Cluster that is used as it was read.
+// ResolutionOf returns how a Cluster was completed from its ClusterClass and infrastructure, or the zero value.
 func (s *Set) ResolutionOf(cluster *clusterv1.Cluster) Resolution {
 	return s.resolutions[RefTo(machineconfig.KindCluster, cluster)]
 }
@@ -66,7 +66,7 @@ func (s *Set) resolve(rules *admission.Rules) error {
 	return nil
 }
 
-// expand adds the objects of a topology, unless the input is a dump that has them. They are located at spec.topology.
+// expand generates the objects of a Cluster's topology, unless the input already has them, as a dump does.
 func (s *Set) expand(cluster *clusterv1.Cluster, rules *admission.Rules) (Resolution, error) {
 	controlPlane := cluster.Spec.ControlPlaneRef
 	if !cluster.Spec.Topology.IsDefined() || s.Referenced(controlPlane.GroupKind(), cluster.Namespace, controlPlane.Name) != nil {

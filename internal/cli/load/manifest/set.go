@@ -111,7 +111,7 @@ func (s *Set) ClusterConfigOf(cluster *clusterv1.Cluster) *bootstrapv1.TalosClus
 	return config
 }
 
-// Ciphertext returns a digest of the encrypted objects that have the referenced name or an encrypted one.
+// Ciphertext returns a digest of the still encrypted objects that could be ref: its name matches, or is encrypted too.
 func (s *Set) Ciphertext(ref Ref) string {
 	digest := sha256.New()
 
@@ -218,7 +218,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 
 	s.objects[object.Ref] = object
 
-	if k.strict && object.sealed && hasCiphertext(object.content) {
+	if k.strict && object.hadSOPSMetadata && hasCiphertext(object.content) {
 		s.problem(object, "", "has values that are encrypted with SOPS, so it cannot be checked: move them to a Secret, and encrypt only data and stringData")
 
 		return nil
@@ -336,7 +336,7 @@ func (s *Set) decode(object *Object, strict bool) {
 	k.keep(s, into)
 }
 
-// MergeStringData does what the API server does when it stores a Secret.
+// MergeStringData moves a Secret's StringData into Data, as the API server does when it stores the Secret.
 func MergeStringData(secret *corev1.Secret) {
 	for key, value := range secret.StringData {
 		if secret.Data == nil {

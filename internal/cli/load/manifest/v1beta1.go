@@ -41,7 +41,7 @@ func converting[Old any, Hub client.Object](convert func(context.Context, *Old, 
 	}
 }
 
-// kindOf returns how to read an object in the version in which it is written.
+// kindOf returns how to decode an object of that kind and version, and whether the kind affects machine configs.
 func kindOf(gvk schema.GroupVersionKind) (k kind, relevant bool) {
 	if gvk.GroupVersion() != v1beta1 {
 		k, relevant = kinds[gvk]

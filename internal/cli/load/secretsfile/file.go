@@ -122,7 +122,7 @@ func (f *File) read(namespace string) ([]*manifest.Object, error) {
 	return set.All(), nil
 }
 
-// checkKept fails unless the manifests have each of the objects.
+// checkKept fails if overwriting the file with manifests would lose or change one of its present objects.
 func (f *File) checkKept(objects []*manifest.Object, manifests []byte, namespace string) error {
 	set, err := manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, namespace, admission.Embedded())
 	if err != nil {
@@ -141,7 +141,7 @@ func (f *File) checkKept(objects []*manifest.Object, manifests []byte, namespace
 	return nil
 }
 
-// encryptSecrets fails if the user's creation rule, which may be meant for other files, leaves a value readable.
+// encryptSecrets encrypts Secrets with sops. It fails if the user's .sops.yaml rule leaves any value readable.
 func encryptSecrets(name string, plaintext []byte) ([]byte, error) {
 	ciphertext, err := sops.Encrypt(name, plaintext)
 	if err != nil {

@@ -38,15 +38,15 @@ func (e *expansion) blueprint() *scope.ClusterBlueprint {
 	return blueprint
 }
 
-// template returns a template, or a placeholder if it is missing. That has the name in its spec, so a rename shows.
+// template returns a class's template or, if it is missing, a placeholder whose spec changes with the template's name.
 func (e *expansion) template(ref clusterv1.ClusterClassTemplateReference) *unstructured.Unstructured {
 	if found := e.lookup(ref); found != nil {
 		return found
 	}
 
 	unchecked := "its content is"
-	if isOwn(ref.APIVersion) {
-		e.lacksOwn = true
+	if isIchorAPI(ref.APIVersion) {
+		e.lacksIchorTemplate = true
 		unchecked = "the Cluster's machines are"
 	}
 

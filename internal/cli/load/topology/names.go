@@ -47,7 +47,7 @@ type naming struct {
 	pairs   []string
 }
 
-// rename ends a name in a digest.
+// rename records that the random suffix of an object's name is to be replaced with a digest of identity.
 func (n *naming) rename(object client.Object, identity string) {
 	name := object.GetName()
 	digest := fmt.Sprintf("%x", sha256.Sum256([]byte(identity)))
@@ -56,7 +56,7 @@ func (n *naming) rename(object client.Object, identity string) {
 	n.pairs = append(n.pairs, name, name[:len(name)-len(SampleSuffix)]+digest[:len(SampleSuffix)])
 }
 
-// add adds an object with a naming template. A name of maximum length was shortened with a random end, and is replaced.
+// add records a generated object. Cluster API ends a name that it had to shorten randomly, so such a name is replaced.
 func (n *naming) add(object client.Object, group string) {
 	if len(object.GetName()) == validation.DNS1123LabelMaxLength {
 		n.rename(object, group)
@@ -65,7 +65,7 @@ func (n *naming) add(object client.Object, group string) {
 	}
 }
 
-// addTemplates names a group's templates after their specs, because Cluster API creates one exactly for each new spec.
+// addTemplates derives the templates' names from their specs, as Cluster API creates a new template for each new spec.
 func (n *naming) addTemplates(group string, templates ...*unstructured.Unstructured) {
 	// A patch can copy the random names into a spec.
 	pairs := slices.Clone(n.pairs)

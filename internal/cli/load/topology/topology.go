@@ -50,14 +50,14 @@ type expansion struct {
 
 	unchecked []string
 
-	// lacksOwn is set if one of Ichor's templates is missing.
-	lacksOwn bool
+	// lacksIchorTemplate is set if one of Ichor's templates is missing.
+	lacksIchorTemplate bool
 }
 
 // Expand resolves a Cluster's topology with the variables and inline patches of its class. It generates nothing for a
 // class that does not use Ichor.
 func Expand(cluster *clusterv1.Cluster, class *clusterv1.ClusterClass, lookup Lookup) Result {
-	usesIchor := slices.ContainsFunc(configTemplates(class), func(ref clusterv1.ClusterClassTemplateReference) bool { return isOwn(ref.APIVersion) })
+	usesIchor := slices.ContainsFunc(configTemplates(class), func(ref clusterv1.ClusterClassTemplateReference) bool { return isIchorAPI(ref.APIVersion) })
 	if !usesIchor {
 		return Result{}
 	}
@@ -74,7 +74,7 @@ func Expand(cluster *clusterv1.Cluster, class *clusterv1.ClusterClass, lookup Lo
 	}
 
 	blueprint := e.blueprint()
-	if e.lacksOwn {
+	if e.lacksIchorTemplate {
 		return Result{Unchecked: e.unchecked}
 	}
 
@@ -104,7 +104,7 @@ func VersionOf(cluster *clusterv1.Cluster) string {
 // Uses reports whether a class refers to one of Ichor's templates.
 func Uses(class *clusterv1.ClusterClass, kind, namespace, name string) bool {
 	return class.Namespace == namespace && slices.ContainsFunc(configTemplates(class), func(ref clusterv1.ClusterClassTemplateReference) bool {
-		return isOwn(ref.APIVersion) && ref.Kind == kind && ref.Name == name
+		return isIchorAPI(ref.APIVersion) && ref.Kind == kind && ref.Name == name
 	})
 }
 
@@ -122,7 +122,7 @@ func configTemplates(class *clusterv1.ClusterClass) []clusterv1.ClusterClassTemp
 	return refs
 }
 
-func isOwn(apiVersion string) bool {
+func isIchorAPI(apiVersion string) bool {
 	return apiVersion == bootstrapv1.GroupVersion.String() || apiVersion == controlplanev1.GroupVersion.String()
 }
 
@@ -140,7 +140,7 @@ func (e *expansion) noteDeferredUpgrades() {
 	}
 }
 
-// dropExternalPatches also drops the variables that only a runtime extension can define.
+// dropExternalPatches removes the class's runtime extension patches, and the variables that only they can define.
 func (e *expansion) dropExternalPatches() {
 	var inline []clusterv1.ClusterClassPatch
 
@@ -182,19 +182,19 @@ func (e *expansion) dropExternalVariables() {
 }
 
 func (e *expansion) dropForeignPatches() {
-	var own []clusterv1.ClusterClassPatch
+	var kept []clusterv1.ClusterClassPatch
 
 	for _, patch := range e.class.Spec.Patches {
-		patch.Definitions = slices.DeleteFunc(patch.Definitions, func(each clusterv1.PatchDefinition) bool { return !isOwn(each.Selector.APIVersion) })
+		patch.Definitions = slices.DeleteFunc(patch.Definitions, func(each clusterv1.PatchDefinition) bool { return !isIchorAPI(each.Selector.APIVersion) })
 		if len(patch.Definitions) > 0 {
-			own = append(own, patch)
+			kept = append(kept, patch)
 		}
 	}
 
-	e.class.Spec.Patches = own
+	e.class.Spec.Patches = kept
 }
 
-// admit defaults and validates the Cluster as its webhook does. That reads the variables from the class's status.
+// admit defaults and validates the Cluster as its webhook does, after filling in the class status that this reads.
 func (e *expansion) admit(ctx context.Context) field.ErrorList {
 	e.class.Status.Variables = nil
 

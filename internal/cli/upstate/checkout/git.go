@@ -64,33 +64,34 @@ func (d Directory) Origin(ctx context.Context) Origin {
 
 // RelationTo searches the folder's history for the files that were applied.
 func (d Directory) RelationTo(ctx context.Context, applied Origin) Relation {
-	own := d.Origin(ctx)
+	current := d.Origin(ctx)
 
 	switch {
-	case own.Files == "" || applied.Files == "":
+	case current.Files == "" || applied.Files == "":
 		return Unknown
-	case d.hasHad(ctx, applied):
+	case d.historyContains(ctx, applied):
 		return Includes
-	case own.Time < applied.Time:
+	case current.Time < applied.Time:
 		return Precedes
-	case !own.Shallow:
+	case !current.Shallow:
 		return Lacks
-	case applied.Shallow && applied.Committed && own.Time > applied.Time:
+	case applied.Shallow && applied.Committed && current.Time > applied.Time:
 		return Includes // Shallow clones, as in CI, are taken to be of one branch, so the later includes the earlier.
 	default:
 		return Unknown
 	}
 }
 
-// hasHad ignores earlier commits, because the applied edit may itself have been a revert.
-func (d Directory) hasHad(ctx context.Context, applied Origin) bool {
+// historyContains reports whether a commit from applied.Time on, or the last one before, has the applied files. Earlier
+// commits do not count, because the applied edit may itself have been a revert to one of them.
+func (d Directory) historyContains(ctx context.Context, applied Origin) bool {
 	then := d.git(ctx, "rev-list", "-1", fmt.Sprint("--min-age=", applied.Time), "HEAD", "--")
 	since := d.git(ctx, "rev-list", "--full-history", "--reverse", fmt.Sprint("--max-age=", applied.Time), "HEAD", "--", ".")
 
 	return slices.ContainsFunc(strings.Fields(then+" "+since), func(commit string) bool { return d.filesAt(ctx, commit) == applied.Files })
 }
 
-// files returns the digest that a commit of the whole folder would have.
+// files returns a digest of the manifests in the working tree. It equals filesAt of a commit with the same content.
 func (d Directory) files(ctx context.Context) string {
 	args := []string{"hash-object", "--"}
 
@@ -130,7 +131,7 @@ func digest(blobs []string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(blobs, " "))))
 }
 
-// git returns nothing if Git is not installed, or the folder is not in a repository.
+// git runs Git in the folder and returns its output, or "" if it fails, as it does outside of a repository.
 func (d Directory) git(ctx context.Context, args ...string) string {
 	command := exec.CommandContext(ctx, "git", args...)
 	command.Dir = string(d)

@@ -96,7 +96,7 @@ func (h *History) Compare(f Folder, git Relation) Missing {
 	}
 }
 
-// lastEditSeenBy returns the number of the latest edit that a folder has, at least 1. It then has all earlier edits.
+// lastEditSeenBy returns the number of the latest recorded edit that a folder includes, which is at least 1.
 func (h *History) lastEditSeenBy(f Folder) int {
 	if slices.Contains(h.SeenBy, f.ID) {
 		return h.Edits

@@ -72,7 +72,7 @@ func (s Set) Subjects(kind Kind) []string {
 	return subjects
 }
 
-// String has an indented line for each disk and each Machine, and one for each other kind.
+// String lists the disruptions for a prompt. Each disk and Machine gets a line, and each other kind shares one.
 func (s Set) String() string {
 	var text strings.Builder
 
@@ -135,8 +135,8 @@ func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost,
 
 func describeMachine(m *clusterv1.Machine) string { return fmt.Sprintf("%s (%s)", HostOf(m), m.Name) }
 
-// AddResets adds the resets that follow the deletions in the set. They must be accepted together, because the control
-// plane resets a node that never joined etcd without a write that the Guard could reject.
+// AddResets adds the host resets that follow the Machine deletions in the set. They need consent in advance, because
+// the control plane resets a node that never joined etcd without any write that the Guard could reject.
 func (s Set) AddResets(machines []clusterv1.Machine, all []infrastructurev1.TalosHost, teardown bool) {
 	for i := range machines {
 		if m := &machines[i]; s.Has(Deletes, describeMachine(m)) {
@@ -173,9 +173,9 @@ func (s Set) AddReset(host *infrastructurev1.TalosHost, record hosts.Record) {
 		disk := path
 
 		// The status is from maintenance mode, and device paths can change at each boot.
-		for _, known := range host.Status.Disks {
-			if known.Path == path {
-				disk = "whichever disk is now " + path + "; before the install, that was " + hosts.DescribeDisk(known)
+		for _, recorded := range host.Status.Disks {
+			if recorded.Path == path {
+				disk = "whichever disk is now " + path + "; before the install, that was " + hosts.DescribeDisk(recorded)
 			}
 		}
 

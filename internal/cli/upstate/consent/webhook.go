@@ -107,7 +107,7 @@ func changesRecord(before, after runtime.Object) bool {
 	}
 }
 
-// storedForm returns an object as it is after a write. One that is deleted stays until its finalizers are removed.
+// storedForm returns an object's JSON after a write. If after is nil, that is before with a deletion timestamp.
 func storedForm(before, after runtime.Object) []byte {
 	if after == nil {
 		after = before.DeepCopyObject()
@@ -120,7 +120,7 @@ func storedForm(before, after runtime.Object) []byte {
 	return content
 }
 
-// registration matches only controllers, which all have ServiceAccounts. The user's own commands need no consent.
+// registration returns the webhook's configuration. It matches only ServiceAccounts, so users' writes need no consent.
 func (g *Guard) registration() *registration.ValidatingWebhookApplyConfiguration {
 	rule := func(group, resource string, operations ...admissionregistrationv1.OperationType) *registration.RuleWithOperationsApplyConfiguration {
 		return registration.RuleWithOperations().WithAPIGroups(group).WithAPIVersions("*").WithResources(resource).WithOperations(operations...)

@@ -21,7 +21,7 @@ type Archive struct {
 	Objects Objects
 }
 
-// Encode returns a tar of state.json and a file for each object, in Zstandard, whose window spans many nodes' configs.
+// Encode returns a tar of state.json and each object. It uses Zstandard, whose large window deduplicates node configs.
 func (a *Archive) Encode() ([]byte, error) {
 	record, err := json.Marshal(a.Record)
 	if err != nil {

@@ -71,7 +71,7 @@ func (c Components) check() error {
 
 func (c Components) path(name string) string { return filepath.Join(string(c), name) }
 
-// binary passes on the variables that a manager needs to reach an Image Factory or S3, and the user's GOGC.
+// binary returns how to run a component: with a low GOGC unless the user sets one, and the proxy and CA variables.
 func (c Components) binary(name string, args ...string) management.Binary {
 	// Keep the heaps small, because the computer has other work too. The API server would then spend a third of its start
 	// collecting garbage, so it gets more room. It gets no memory limit: its heap grows during a rollout, and near a limit

@@ -18,7 +18,7 @@ const (
 	leastFreeSpace = 150 << 20
 )
 
-// RotateLogs moves the content of each large log to NAME.log.1. The processes append, so they continue at its start.
+// RotateLogs copies each large log to NAME.log.1 and truncates it, which is safe because the processes only append.
 func (s *State) RotateLogs() {
 	entries, _ := os.ReadDir(s.Path(LogDirectory))
 
@@ -36,7 +36,7 @@ func (s *State) RotateLogs() {
 	}
 }
 
-// Explain adds the remedy to a failure on a full disk, where a process cannot even log its cause.
+// Explain adds advice to an error if the state's disk is nearly full, because a process then cannot log why it failed.
 func (s *State) Explain(failure error) error {
 	var disk syscall.Statfs_t
 

@@ -27,7 +27,7 @@ const SnapshotDirectory = "snapshots"
 // ManagerFlags are further flags for Ichor's managers.
 type ManagerFlags struct{ ControlPlane, Infrastructure []string }
 
-// CheckFlags has the managers check their further flags, without starting them.
+// CheckFlags validates the user's extra flags by running each manager with --check-flags, which does not start it.
 func (c Components) CheckFlags(ctx context.Context, flags ManagerFlags) error {
 	for p, args := range map[provider][]string{controlPlane: flags.ControlPlane, infrastructure: flags.Infrastructure} {
 		if len(args) == 0 {
@@ -48,7 +48,7 @@ func (c Components) CheckFlags(ctx context.Context, flags ManagerFlags) error {
 	return nil
 }
 
-// StartWebhooks starts the managers for namespaces without Clusters. They admit objects, and reconcile none.
+// StartWebhooks starts the managers only for their webhooks: each watches its own namespace, which has no Clusters.
 func (s *Server) StartWebhooks(ctx context.Context) error {
 	return s.startManagers(ctx, []provider{core, bootstrap, controlPlane}, func(p provider) []string {
 		return []string{"--namespace=" + s.installations[p].Namespace}
@@ -156,8 +156,8 @@ func (s *Server) install(ctx context.Context) (err error) {
 	}})
 }
 
-// dropExtensionWebhooks breaks a cycle: the core manager does not start until its ExtensionConfig has the current port,
-// and would have to admit that change itself.
+// dropExtensionWebhooks removes the webhooks for ExtensionConfigs. The core manager does not start until the
+// ExtensionConfig has the current port, so it could never admit that change.
 func dropExtensionWebhooks(objects []*unstructured.Unstructured) {
 	for _, object := range objects {
 		if webhooks, ok := object.Object["webhooks"].([]any); ok {

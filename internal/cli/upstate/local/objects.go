@@ -55,7 +55,7 @@ func (s *Server) Export(ctx context.Context) (Objects, error) {
 
 	objects := Objects{}
 
-	// The CRDs are most of the data.
+	// Read the two key ranges around the CRDs, which are most of the data and are not exported.
 	const crds = registry + "apiextensions.k8s.io/"
 
 	response, err := s.etcd.Txn(ctx).Then(
@@ -99,7 +99,7 @@ func (s *State) Replace(a *Archive) error {
 	return s.Save()
 }
 
-// pendingImport empties etcd and returns the objects to put into it, but only if Replace was called.
+// pendingImport returns the objects that Replace has saved, if any, and moves etcd's data away to make room for them.
 func (s *State) pendingImport() (Objects, error) {
 	content, err := os.ReadFile(s.Path(importFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -113,7 +113,7 @@ func (s *State) pendingImport() (Objects, error) {
 		return nil, err
 	}
 
-	// If that fails, there is no data, or only that of an interrupted import.
+	// If the rename fails, etcd has no data, or only that of an interrupted import.
 	_ = os.Rename(s.Path(etcdDirectory), s.Path(etcdDirectory+".previous"))
 
 	return archive.Objects, os.RemoveAll(s.Path(etcdDirectory))

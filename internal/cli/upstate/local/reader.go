@@ -100,7 +100,7 @@ func (r Reader) List(_ context.Context, list client.ObjectList, options ...clien
 	}))
 }
 
-// asJSON converts the built-in kinds, which the API server stores as protocol buffers.
+// asJSON returns a stored object as JSON. The API server stores the built-in kinds as protocol buffers.
 func (r Reader) asJSON(key string) ([]byte, error) {
 	if bytes.HasPrefix(r.Objects[key], []byte("{")) {
 		return r.Objects[key], nil

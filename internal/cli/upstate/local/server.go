@@ -104,7 +104,7 @@ func Start(ctx context.Context, state *State, components Components, namespace s
 	return s, nil
 }
 
-// resetDirectories keeps the logs of one earlier run.
+// resetDirectories removes the last run's kubeconfig and runtime files, and moves its logs to logs.previous.
 func (s *Server) resetDirectories() error {
 	logs, run := s.state.Path(LogDirectory), s.state.Path("run")
 

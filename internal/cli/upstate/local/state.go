@@ -110,7 +110,7 @@ func Find(cluster *clusterv1.Cluster, version string) (*State, error) {
 // Siblings returns the other state directories for this Cluster's name, which have another endpoint.
 func (s *State) Siblings() []string {
 	withoutEndpoint := s.Dir[:strings.LastIndex(s.Dir, "_")+1]
-	records, _ := filepath.Glob(filepath.Join(withoutEndpoint+"*", recordFile)) // a path that is no pattern has no matches
+	records, _ := filepath.Glob(filepath.Join(withoutEndpoint+"*", recordFile)) // An invalid pattern has no matches.
 
 	var siblings []string
 
@@ -159,8 +159,8 @@ func (s *State) parse(content []byte, source string) (r Record, err error) {
 	}
 }
 
-// AppliedHistory returns History, which starts from the applied objects if an earlier release wrote the state without
-// one. parse leaves History empty in that case, because a state without one cannot tell the age of a folder.
+// AppliedHistory returns History or, for a state that an earlier release wrote without one, a history of the applied
+// objects. The stored History stays empty then, which shows that the state cannot tell the age of a folder.
 func (r *Record) AppliedHistory() checkout.History {
 	history := r.History
 	if history.Edits == 0 {
@@ -182,16 +182,16 @@ func (s *State) Settle() error {
 	return s.Save()
 }
 
-// IsSettled reports whether that still holds. Another version of Ichor may have work of its own.
+// IsSettled reports whether this version of Ichor has recorded that the controllers have nothing left to do.
 func (s *State) IsSettled() bool { return s.Settled != "" && s.Settled == s.version }
 
-// isNewerRelease ignores patch versions, which add no fields, and mean nothing in builds between releases.
-func isNewerRelease(stored, own string) bool {
+// isNewerRelease reports whether stored has a higher major or minor version than running. Patches add no fields.
+func isNewerRelease(stored, running string) bool {
 	storedVersion, storedErr := semver.Parse(strings.TrimPrefix(stored, "v"))
-	ownVersion, ownErr := semver.Parse(strings.TrimPrefix(own, "v"))
-	order := cmp.Or(cmp.Compare(storedVersion.Major, ownVersion.Major), cmp.Compare(storedVersion.Minor, ownVersion.Minor))
+	runningVersion, runningErr := semver.Parse(strings.TrimPrefix(running, "v"))
+	order := cmp.Or(cmp.Compare(storedVersion.Major, runningVersion.Major), cmp.Compare(storedVersion.Minor, runningVersion.Minor))
 
-	return storedErr == nil && ownErr == nil && order > 0
+	return storedErr == nil && runningErr == nil && order > 0
 }
 
 // InUseError reports that another process holds the lock.

@@ -78,8 +78,8 @@ type announcement struct {
 	replaced []byte
 }
 
-// Hold begins a run that may change the state, and keeps writing the copy until Release. If another holder appears, it
-// calls lose. An UnreachableError leaves the run active, so the caller decides whether it may continue alone.
+// Hold starts a run that may change the state, and stores the state in the workload cluster periodically until Release.
+// It calls lose if another holder appears. After an UnreachableError the run stays active, and the caller may continue.
 func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.Objects, error), lose func(error)) error {
 	s.export = export
 	s.lose = lose
@@ -112,7 +112,7 @@ func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.
 	return err
 }
 
-// Abandon ends a run that has changed nothing, instead of Release.
+// Abandon ends a run that has changed nothing. Unlike Release, it writes nothing to the workload cluster.
 func (s *Session) Abandon() error {
 	s.stop()
 	s.stop = nil
@@ -121,7 +121,7 @@ func (s *Session) Abandon() error {
 	return s.position.save(s.State)
 }
 
-// Prevail records that the run installs or resets a host although it cannot write the copy.
+// Prevail records that the run installs or resets a host while offline, so this state wins over the cluster's copy.
 func (s *Session) Prevail() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +156,7 @@ func (s *Session) Standing() Standing {
 	}
 }
 
-// Announce writes the copy as it will be once an object is stored under a key.
+// Announce stores the state in the workload cluster, including an object that a controller is about to write at key.
 func (s *Session) Announce(ctx context.Context, key string, content []byte) error {
 	s.announcements.Store(key, &announcement{content: content, time: time.Now()})
 
@@ -171,7 +171,7 @@ func (s *Session) Announce(ctx context.Context, key string, content []byte) erro
 // Retract removes the announcement of a write that is rejected.
 func (s *Session) Retract(key string) { s.announcements.Delete(key) }
 
-// Push writes the copy. Callers that wait together share one write, and none repeats an attempt that has just failed.
+// Push stores the state in the workload cluster. Concurrent callers share one write, or the error of a failed one.
 func (s *Session) Push(ctx context.Context) error {
 	called := time.Now()
 
@@ -187,7 +187,7 @@ func (s *Session) Push(ctx context.Context) error {
 	return s.failure
 }
 
-// Release writes the final copy, after which another computer need not wait. The controllers must have stopped.
+// Release stores the final state and marks the run as ended, for other computers. The controllers must have stopped.
 func (s *Session) Release(ctx context.Context) {
 	if s.stop == nil {
 		return
@@ -220,7 +220,7 @@ func (s *Session) push(ctx context.Context, active bool) error {
 	raced := func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
 
 	err := retry.OnError(retry.DefaultRetry, raced, func() error { return s.write(ctx, active) })
-	if _, held := errors.AsType[*HeldError](err); held {
+	if _, heldByOther := errors.AsType[*HeldError](err); heldByOther {
 		s.lost = err
 		s.position.Held = false
 		s.lose(err)
@@ -274,12 +274,12 @@ func (s *Session) write(ctx context.Context, active bool) error {
 	return s.store(ctx, c, record, active)
 }
 
-// store writes the next version. It saves its ID first, so this directory recognizes the write if the reply is lost.
-func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Holding, active bool) error {
+// store writes the record's next version. It first saves the write's ID locally, to recognize it if the reply is lost.
+func (s *Session) store(ctx context.Context, c client.Writer, record *workload.Holding, active bool) error {
 	s.attempt = cmp.Or(s.attempt, rand.Text())
 	s.position.Pending = s.attempt
-	held.Name = s.Name
-	held.Run = holder.Run{Version: holder.Version{Number: max(held.Run.Number, s.position.Version.Number) + 1, ID: s.attempt}, Active: active, Time: time.Now()}
+	record.Name = s.Name
+	record.Run = holder.Run{Version: holder.Version{Number: max(record.Run.Number, s.position.Version.Number) + 1, ID: s.attempt}, Active: active, Time: time.Now()}
 
 	if err := s.position.save(s.State); err != nil {
 		return err
@@ -288,11 +288,11 @@ func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Hol
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 
-	if err := held.Write(ctx, c); err != nil {
+	if err := record.Write(ctx, c); err != nil {
 		return &UnreachableError{err}
 	}
 
-	s.position = position{Manager: held.ID, Version: held.Run.Version, Held: true, Ahead: active, Ended: s.position.Ended}
+	s.position = position{Manager: record.ID, Version: record.Run.Version, Held: true, Ahead: active, Ended: s.position.Ended}
 	s.attempt = ""
 	s.claimed = true
 
@@ -303,7 +303,7 @@ func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Hol
 func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archive, cluster *clusterv1.Cluster) bool {
 	reader := local.Reader{Objects: archive.Objects, Scheme: s.Scheme}
 	tcp := &controlplanev1.TalosControlPlane{}
-	_ = reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp) // A missing one does not run.
+	_ = reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp) // A missing one counts as not running.
 
 	running := tcp.Spec.Origin == controlplanev1.OriginAdopted || conditions.IsTrue(tcp, controlplanev1.InitializedCondition)
 
@@ -328,8 +328,8 @@ func (s *Session) admit(record *workload.Holding, self holder.Manager) error {
 		if record.ID != self.ID {
 			s.position.Ended = termOf(record.Record)
 		}
-	case record.ID != self.ID || !s.opens(record):
-		return s.otherManager(record)
+	case record.ID != self.ID || !s.canDecrypt(record):
+		return s.otherManagerError(record)
 	default:
 		return heldf("%s has taken Cluster %s over, so this run has stopped: run the command again to continue from its state", record.Name, s.Cluster.Name)
 	}
@@ -339,23 +339,23 @@ func (s *Session) admit(record *workload.Holding, self holder.Manager) error {
 	return nil
 }
 
-// takesOver reports whether --take-over replaces the record: that of another manager, or a state that no key opens. It
-// applies only until it has succeeded, and never discards a newer state that this computer could resume.
+// takesOver reports whether --take-over applies to the record: it is another manager's, or its state cannot be
+// decrypted. The flag works once in a run, and never discards a newer state that this computer could resume.
 func (s *Session) takesOver(record *workload.Holding, self holder.Manager) bool {
 	unreadable := s.found != nil && !s.HasCopy() && record.Run.Version == s.found.Run.Version
 
 	return s.TakeOver && !s.claimed && (record.ID != self.ID || unreadable)
 }
 
-func (s *Session) opens(held *workload.Holding) bool {
-	_, opens := s.key.Open(held.State)
+func (s *Session) canDecrypt(record *workload.Holding) bool {
+	_, ok := s.key.Open(record.State)
 
-	return opens
+	return ok
 }
 
 // snapshot returns the state with the announced writes. The Cluster is empty if it does not exist.
 func (s *Session) snapshot(ctx context.Context) (*local.Archive, *clusterv1.Cluster, error) {
-	// The record comes first, so that it never describes a manifest as applied that the objects lack.
+	// Read the record before the objects, so that it never lists a manifest as applied that the objects lack.
 	record, recordErr := s.State.Saved()
 	objects, err := s.export(ctx)
 

@@ -26,7 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// readKey returns nil if the state directory has no key.
+// readKey returns the key from the state directory's secrets file, or nil if that does not exist.
 func readKey(state *local.State) (key *statekey.Key, err error) {
 	err = readFile(state, local.SecretsFile, func(content []byte) error {
 		stored := &corev1.Secret{}

@@ -69,7 +69,7 @@ func (p *position) save(state *local.State) error {
 	return state.Write(positionFile, content)
 }
 
-// readFile does nothing if the file does not exist.
+// readFile passes a file of the state directory to parse, if it exists.
 func readFile(state *local.State, name string, parse func([]byte) error) error {
 	content, err := os.ReadFile(state.Path(name))
 	if errors.Is(err, fs.ErrNotExist) {

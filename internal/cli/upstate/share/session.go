@@ -113,7 +113,7 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	}
 
 	for _, key := range []*statekey.Key{s.Given, s.key} {
-		if plaintext, opens := key.Open(s.found.State); opens {
+		if plaintext, ok := key.Open(s.found.State); ok {
 			s.key = key
 			s.archive, err = s.State.Decode(plaintext)
 
@@ -161,15 +161,15 @@ func (s *Session) read(ctx context.Context, ca statekey.CA, timeout time.Duratio
 		return nil, nil, err
 	}
 
-	held, err := workload.ReadHolding(ctx, c)
+	record, err := workload.ReadHolding(ctx, c)
 
-	return c, held, err
+	return c, record, err
 }
 
 // HasCopy reports whether Find has found a copy that this computer can continue from.
 func (s *Session) HasCopy() bool { return s.archive != nil }
 
-// IgnoreCopy lets a new state replace the one that Find has found.
+// IgnoreCopy discards the cluster's copy of the state that Find has read, so that a new state replaces it.
 func (s *Session) IgnoreCopy() { s.archive = nil }
 
 // CheckVacant returns an error if Find has found a holder, and the user does not want to take over.
@@ -178,25 +178,25 @@ func (s *Session) CheckVacant() error {
 		return nil
 	}
 
-	return s.otherManager(s.found)
+	return s.otherManagerError(s.found)
 }
 
-func (s *Session) otherManager(held *workload.Holding) error {
+func (s *Session) otherManagerError(record *workload.Holding) error {
 	const (
 		managed  = "Cluster %s is managed by %q: "
 		takeOver = ". To manage it from here instead, add --take-over"
 	)
 
 	if s.HasCopy() {
-		return heldf(managed+"to continue from its state, move %s away"+takeOver, s.Cluster.Name, held.Name, s.State.Dir)
+		return heldf(managed+"to continue from its state, move %s away"+takeOver, s.Cluster.Name, record.Name, s.State.Dir)
 	}
 
-	if held.Run.Number == 0 {
-		return heldf(managed+"apply the folder there with kubectl"+takeOver, s.Cluster.Name, held.Name)
+	if record.Run.Number == 0 {
+		return heldf(managed+"apply the folder there with kubectl"+takeOver, s.Cluster.Name, record.Name)
 	}
 
 	return heldf(managed+"to share its state, pass the secrets file that is used there, which is also %s in its state directory"+takeOver,
-		s.Cluster.Name, held.Name, local.SecretsFile)
+		s.Cluster.Name, record.Name, local.SecretsFile)
 }
 
 // Join updates a locked state from the copy that Find has found. If writes is set, it first waits for any other run.
@@ -211,7 +211,7 @@ func (s *Session) Join(ctx context.Context, writes bool) error {
 			return nil
 		}
 
-		return s.otherManager(s.found)
+		return s.otherManagerError(s.found)
 	}
 
 	if err := s.checkOtherRun(ctx, writes); err != nil {
@@ -247,8 +247,8 @@ func (s *Session) deletedElsewhere() bool {
 	return deleted && s.found.ID == s.position.Manager && !s.position.covers(s.found.Record)
 }
 
-// awaitTurn watches the record of another computer's unfinished run, and fails if it still changes. Its timestamp
-// cannot tell an active run from a killed one, because the computers' clocks may differ.
+// awaitTurn watches another computer's unfinished run for a while, and fails if its record still changes. The record's
+// timestamp cannot tell an active run from a killed one, because the computers' clocks may differ.
 func (s *Session) awaitTurn(ctx context.Context) error {
 	last := s.found.Record
 	s.notef("The run of %s has not ended. Waiting up to %s to see whether it is still active", last.Name, silence)

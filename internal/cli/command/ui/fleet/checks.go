@@ -29,8 +29,8 @@ type Check struct{ Enforced, Advisory storage.Verdict }
 // Doubted are the nodes that the plan reports as unknown or unhealthy. Storage may take a minute to notice a dead node.
 type Doubted []string
 
-// Evaluate runs a storage check, and again as if the nodes of doubtful health were down. If it passes only the first
-// time, the verdict is unknown.
+// Evaluate runs a storage check twice: as requested, and as if the nodes in d were down. If the second result is worse
+// than a first that allows the operation, the verdict is unknown.
 func (d Doubted) Evaluate(check func(storage.Request) storage.Verdict, request storage.Request) storage.Verdict {
 	verdict := check(request)
 	if len(d) == 0 || !verdict.MayStart() {

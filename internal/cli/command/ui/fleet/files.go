@@ -52,7 +52,7 @@ type loaded struct {
 	validate *poll[analysis.ValidateResult]
 }
 
-// ReadFiles returns an error if the files are unreadable at first. Later errors become notices.
+// ReadFiles loads the files, and fails if they are unreadable now. Errors of later reloads become notices.
 func ReadFiles(ctx context.Context, options FilesOptions) (*Files, error) {
 	f := &Files{options: options, poll: &poll[*loaded]{ctx: ctx, what: "the files", interval: filesInterval}}
 	f.storage = note[Storage]("Files have no Longhorn state. Add a dump with --storage-dump, or run the command without -f")
@@ -143,7 +143,7 @@ func (f *Files) Validate(ctx context.Context) Reading[analysis.ValidateResult] {
 	})
 }
 
-// Inputs returns a copy of the set.
+// Inputs returns a shallow copy of the set, which already holds the files' Secrets and ConfigMaps.
 func (f *Files) Inputs(_ context.Context, objects *Objects, _ *clusterv1.Cluster, _ ...*bootstrapv1.TalosConfigPatch) (*manifest.Set, []Notice) {
 	set := *objects.Set
 

@@ -23,7 +23,7 @@ func (l *Live) Inputs(ctx context.Context, objects *Objects, cluster *clusterv1.
 	var notices []Notice
 
 	set := *objects.Set
-	secretNames, configMapNames := referenced(objects, cluster, more)
+	secretNames, configMapNames := referencedInputs(objects, cluster, more)
 
 	set.Secrets = getAll(ctx, l.client, l.secrets, machineconfig.KindSecret, cluster.Namespace, secretNames, &notices)
 	set.ConfigMaps = getAll(ctx, l.client, l.configMaps, machineconfig.KindConfigMap, cluster.Namespace, configMapNames, &notices)
@@ -31,7 +31,7 @@ func (l *Live) Inputs(ctx context.Context, objects *Objects, cluster *clusterv1.
 	return &set, notices
 }
 
-func referenced(objects *Objects, cluster *clusterv1.Cluster, more []*bootstrapv1.TalosConfigPatch) (secretNames, configMapNames []string) {
+func referencedInputs(objects *Objects, cluster *clusterv1.Cluster, more []*bootstrapv1.TalosConfigPatch) (secretNames, configMapNames []string) {
 	secretNames = append(secrets.AuthorityNames(cluster.Name), secrets.BundleName(cluster.Name))
 
 	if config := objects.Set.ClusterConfigOf(cluster); config != nil {
@@ -57,7 +57,7 @@ func referenced(objects *Objects, cluster *clusterv1.Cluster, more []*bootstrapv
 	return secretNames, configMapNames
 }
 
-// getAll returns the named objects that exist.
+// getAll reads the named objects through a cache, and returns those that exist. It appends read problems to notices.
 func getAll[S any, T interface {
 	*S
 	client.Object

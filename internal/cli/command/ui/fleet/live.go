@@ -110,7 +110,7 @@ func newMirrors() []*mirror {
 	}
 }
 
-func concernsFleet(event *corev1.Event) bool {
+func isClusterAPIOrIchorEvent(event *corev1.Event) bool {
 	group := event.InvolvedObject.GroupVersionKind().Group
 
 	return strings.HasSuffix(group, clusterv1.GroupVersion.Group) || strings.HasSuffix(group, ".ichor.maesh.dev")
@@ -172,7 +172,7 @@ func (l *Live) collect() *Objects {
 // Events returns the events of Cluster API's and Ichor's objects in a namespace. They must not be modified.
 func (l *Live) Events(namespace string) []*corev1.Event {
 	return xslices.Filter(sorted[*corev1.Event](l.mirrors[KindEvent]), func(event *corev1.Event) bool {
-		return event.Namespace == namespace && concernsFleet(event)
+		return event.Namespace == namespace && isClusterAPIOrIchorEvent(event)
 	})
 }
 

@@ -54,7 +54,7 @@ func (l *Live) Etcd(ctx context.Context, objects *Objects, cluster *clusterv1.Cl
 	})
 }
 
-// etcdOf takes the members and the leader from the node that has applied most of the log.
+// etcdOf takes etcd's members from the node that has applied the most log entries, and matches them to Machines.
 func etcdOf(nodes map[string]talos.Node, nodeName func(machine string) string) Etcd {
 	var (
 		result Etcd
@@ -106,11 +106,11 @@ func (l *Live) Running(ctx context.Context, objects *Objects, subject *inventory
 		}
 
 		// The comparison modifies its subject.
-		own := *subject
-		own.TalosConfig = subject.TalosConfig.DeepCopy()
+		copied := *subject
+		copied.TalosConfig = subject.TalosConfig.DeepCopy()
 		found := analysis.NewFindings(set)
 
-		diffs, err := analysis.CompareWithNodes(ctx, reader{l.client, objects}, []*inventory.Subject{&own}, found)
+		diffs, err := analysis.CompareWithNodes(ctx, reader{l.client, objects}, []*inventory.Subject{&copied}, found)
 
 		switch {
 		case err != nil:

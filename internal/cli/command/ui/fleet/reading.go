@@ -89,7 +89,8 @@ type poll[T any] struct {
 	running chan struct{}
 }
 
-// get starts a read if the value is due. It waits for that, until ctx is done, only if it has nothing recent to return.
+// get returns the cached value, and starts a refresh once the interval has passed. It waits for that refresh, at most
+// until ctx is done, only if the value is missing or overdue.
 func (p *poll[T]) get(ctx context.Context, read func(context.Context) (T, error)) Reading[T] {
 	if running, overdue := p.start(read); overdue {
 		select {
@@ -164,7 +165,7 @@ func newPolls[T any](ctx context.Context, interval time.Duration) *polls[T] {
 	return &polls[T]{ctx: ctx, interval: interval, byKey: map[string]*poll[T]{}}
 }
 
-// of returns the poll for what is read, which must name the object unambiguously.
+// of returns the poll with the key what, which must name one object. Creating a poll also drops the idle ones.
 func (p *polls[T]) of(what string) *poll[T] {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -81,7 +81,7 @@ type Snapshot struct {
 	live *Live
 }
 
-// Staleness returns analysis.Staleness for the manager that holds a Lease.
+// Staleness returns why the plan may be outdated, judging by the manager's leader election Lease. Files have none.
 func (s Snapshot) Staleness(ctx context.Context, leader string) Reading[string] {
 	if s.live == nil || leader == "" {
 		return Reading[string]{}
@@ -154,7 +154,7 @@ func (o *Objects) List(_ context.Context, into client.ObjectList, options ...cli
 	return nil
 }
 
-// SubjectsOf returns a Cluster's machines. It omits the template of a pool with Machines, because they represent it.
+// SubjectsOf returns a Cluster's machines, without the template placeholders of pools that already have Machines.
 func SubjectsOf(all []*inventory.Subject, cluster *clusterv1.Cluster) []*inventory.Subject {
 	subjects := slices.DeleteFunc(slices.Clone(all), func(subject *inventory.Subject) bool { return subject.Cluster != cluster })
 	populated := map[string]bool{}

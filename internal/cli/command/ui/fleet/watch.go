@@ -138,9 +138,9 @@ type listFirst struct{ *cache.ListWatch }
 
 func (listFirst) IsWatchListSemanticsUnSupported() bool { return true }
 
-// slim drops the managed fields, and the content of the events of other objects.
+// slim saves memory: it drops managed fields, and all but the name of events unrelated to Cluster API and Ichor.
 func slim(object any) (any, error) {
-	if event, isEvent := object.(*corev1.Event); isEvent && !concernsFleet(event) {
+	if event, isEvent := object.(*corev1.Event); isEvent && !isClusterAPIOrIchorEvent(event) {
 		return &corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: event.Namespace, Name: event.Name}}, nil
 	}
 
@@ -186,7 +186,7 @@ func (m *mirror) status() (version string, notices []Notice) {
 		notices = []Notice{failure(what, m.err, asOf)}
 	case asOf.IsZero():
 		notices = []Notice{{Kind: Loading, Message: "Reading " + what}}
-	case time.Since(asOf) <= staleAfter:
+	case time.Since(asOf) <= staleAfter: // The objects are current.
 	case m.watching:
 		notices = []Notice{{Kind: Stale, Message: "The management cluster does not respond", AsOf: asOf}}
 	default:

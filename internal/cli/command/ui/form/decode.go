@@ -61,7 +61,7 @@ func (in *input) child(key string) *input {
 	return in.below[key]
 }
 
-// items returns the inputs below in numeric order.
+// items returns the children in the numeric order of their keys. A shorter name has the smaller number.
 func (in *input) items() []*input {
 	return slices.SortedFunc(maps.Values(in.below), func(a, b *input) int {
 		return cmp.Or(cmp.Compare(len(a.name), len(b.name)), cmp.Compare(a.name, b.name))
@@ -92,7 +92,7 @@ func Decode(schema *apiextensions.JSONSchemaProps, values map[string][]string) *
 	return s
 }
 
-// value returns nil for an unset value.
+// value converts an input to the JSON type of its schema, or to nil if unset. It records the input's name for path.
 func (s *Submission) value(schema *apiextensions.JSONSchemaProps, in *input, path []string) any {
 	s.names[strings.Join(path, ".")] = in.name
 
@@ -157,7 +157,7 @@ func (s *Submission) entries(schema *apiextensions.JSONSchemaProps, in *input, p
 		value := s.value(schema, item.child("value"), append(path, key.text))
 
 		switch _, repeated := entries[key.text]; {
-		case key.text == "" && value == nil:
+		case key.text == "" && value == nil: // an empty row
 		case key.text == "":
 			s.Faults = append(s.Faults, Fault{key.name, "must be set"})
 		case repeated:

@@ -91,7 +91,7 @@ func fieldOf(schema *apiextensions.JSONSchemaProps, name, label string, depth in
 	return field
 }
 
-// fieldsOf puts the name first, then the required fields, and single inputs before groups.
+// fieldsOf returns an object's fields in display order: name, required fields, other single inputs, and groups.
 func fieldsOf(schema *apiextensions.JSONSchemaProps, name string, depth int) []Field {
 	var fields []Field
 

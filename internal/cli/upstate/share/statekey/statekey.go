@@ -104,11 +104,11 @@ func (k *Key) IsFor(ca CA) bool { return k != nil && bytes.Equal(k.CA.Crt, ca.Cr
 // SealsLike reports whether two keys differ at most in their CAs.
 func (k *Key) SealsLike(other *Key) bool { return bytes.Equal(k.aes, other.aes) }
 
-// With returns the same key for a cluster whose CA has been replaced.
+// With returns a copy of the key with another Kubernetes CA.
 func (k *Key) With(ca CA) *Key { return &Key{CA: ca, aes: k.aes} }
 
-// Generations yields the key's CA, and then those that earlier releases have replaced it with. Each also trusts its
-// neighbors, because the API servers switch one at a time.
+// Generations yields the key's CA, and then each CA that a rotation by an earlier release would have derived from it.
+// Each includes the previous and next certificates, because the API servers switch one at a time.
 func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 	return func(yield func(CA) bool) {
 		previous := []byte(nil)
@@ -126,9 +126,8 @@ func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 	}
 }
 
-// After returns the key to use once the Kubernetes CA has the private key newest. If k can compute that CA, it is k.
-// Otherwise the key derives from newest, so that all runs of a rotation agree on it and no earlier secrets file reveals
-// it.
+// After returns the key to use after a rotation to the CA with the private key newest. It is k if Generations yields
+// that CA. Otherwise it is derived from newest, so that all runs agree on it and no earlier secrets file reveals it.
 func (k *Key) After(newest []byte, now time.Time) *Key {
 	for ca := range k.Generations(now) {
 		if bytes.Equal(bytes.TrimSpace(ca.Key), bytes.TrimSpace(newest)) {
