@@ -28,7 +28,7 @@ var (
 	}
 )
 
-// WithCAsOf returns the config with the CAs of another one, in the document in which that has them.
+// WithCAsOf returns a copy of c with the given CA fields from other. It first adds or removes their document to match.
 func (c Config) WithCAsOf(other Config, fields CAFields) Config {
 	for _, field := range fields {
 		if !reflect.DeepEqual(c.Value(field), other.Value(field)) {
@@ -72,6 +72,7 @@ func (c *comparison) swapsKubernetesCAs(Change) bool {
 	return alsoAcceptsIssuer(before, after) && (c.running.isWorker() || alsoAcceptsIssuer(after, before))
 }
 
+// alsoAcceptsIssuer reports whether own lists other's issuing CA. Each list starts with its own issuing CA.
 func alsoAcceptsIssuer(own, other []*x509.PEMEncodedCertificate) bool {
 	return len(other) > 0 && slices.IndexFunc(own, func(ca *x509.PEMEncodedCertificate) bool { return bytes.Equal(ca.Crt, other[0].Crt) }) > 0
 }

@@ -52,7 +52,7 @@ func newComparison(running, desired Config, talos version.Talos, node Node) *com
 	return c
 }
 
-// valuesOf omits the control plane's keys on a worker, which never reads them. Templates for both roles often set them.
+// valuesOf returns the values that Talos reads. A worker reads no control-plane keys, though shared templates set them.
 func (c *comparison) valuesOf(loaded config.Config) values {
 	v := valuesOf(loaded, c.talos)
 
@@ -87,8 +87,8 @@ func (c Config) load() config.Config {
 	return loaded
 }
 
-// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another
-// spelling or a move, because the accessors do not show all of these settings.
+// matters reports whether a change really has the effect of rule r. Most do only if they alter an accessor's value. The
+// accessors miss some Immediate settings, so those count unless they are only respelled or moved to another document.
 func (c *comparison) matters(change Change, r rule) bool {
 	if r.effect != Immediate || r.byValue {
 		return c.alters(change)
@@ -131,8 +131,8 @@ func (c Config) respelled() Config {
 	return respelled
 }
 
-// alters reports whether a change contributes to a difference in the values that Talos reads. Spelling out a default
-// does not. Nor does moving a field: the removal and the addition each affect values, but those end up equal.
+// alters reports whether a change makes Talos read different values, and returns true if that is unknown. Spelling out
+// a default alters nothing. Nor does moving a field, because the removal and the addition cancel out.
 func (c *comparison) alters(change Change) bool {
 	// A pinned image may equal machinery's default, yet differ from the default of the node's Talos release.
 	pinsImage := change.under("/cluster/etcd/image", "/cluster/coreDNS/image", "KubeCoreDNSConfig/image")

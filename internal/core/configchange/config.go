@@ -126,9 +126,9 @@ func lookup(value any, path []string) any {
 	return value
 }
 
-// with returns a copy of the config in which the field or document of a change is as it is in another config.
-// The copy is unchanged for a field of a document that c lacks, and for a whole document that both configs have, such
-// as a reordered one. A change to a whole document therefore only adds or removes the document.
+// with returns a copy of c in which the field or document that change locates is taken from other. A whole document is
+// only added or removed: if both configs have it, nothing changes. Nothing changes either if the field is in a document
+// that c lacks.
 func (c Config) with(change Change, other Config) Config {
 	documents := slices.Clone(c.documents)
 	fields := other.fields(change.Kind, change.Name)

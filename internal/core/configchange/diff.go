@@ -188,8 +188,8 @@ func differences(running, desired Config) Changes {
 	return changes
 }
 
-// compare descends into added and removed maps too, because the effect depends on the innermost field. An empty map
-// equals none: Talos' encoders disagree on whether to write one.
+// compare appends the differences between before and after, located below at. It descends into added and removed maps,
+// because the innermost field decides the effect. An empty map equals none, since Talos' encoders disagree on that.
 func compare(changes Changes, at Change, before, after any) Changes {
 	beforeFields, beforeIsMap := before.(map[string]any)
 	afterFields, afterIsMap := after.(map[string]any)

@@ -69,8 +69,8 @@ func (c *comparison) losesAllKeys(change Change) bool {
 	return c.staysEncrypted(change) && len(survivingSlots(c.volumes(change))) == 0
 }
 
-// losesOnlyWorkingKey holds if the change removes the key that opened the volume, after Talos failed to enroll a key.
-// Talos names the failed slot only in a message, so no other key counts as enrolled.
+// losesOnlyWorkingKey reports whether the change removes the key that opened the volume, after Talos failed to enroll a
+// key. Talos names the failed slot only in a message, so the key that opened the volume is the only one known to work.
 func (c *comparison) losesOnlyWorkingKey(change Change) bool {
 	opened, failed := c.node.FailedKeySyncs[volumeID(change)]
 

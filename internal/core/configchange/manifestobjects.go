@@ -89,7 +89,7 @@ func withoutValues(fields []FieldChange) []FieldChange {
 	return fields
 }
 
-// changedFields descends into maps, and into lists that keep their length.
+// changedFields lists the differing fields below path. It descends into maps, and into lists that keep their length.
 func changedFields(path string, from, to any) []FieldChange {
 	fromMap, _ := from.(map[string]any)
 	toMap, _ := to.(map[string]any)

@@ -53,6 +53,7 @@ func (c Config) ExtraManifests(talos version.Talos) []Manifest {
 		return items
 	}
 
+	// The priority orders the manifests, and is part of the ID that Talos gives each one.
 	cniPriority := "05"
 	if talos.Contract().AtLeast(14) {
 		cniPriority = "99"
@@ -89,8 +90,8 @@ func stringOf(value any) string {
 	return text
 }
 
-// Objects returns the objects of an inline manifest as Talos reads them. The error has nothing of the content.
-// Manifests whose objects are kept together must share a budget.
+// Objects decodes an inline manifest as Talos does. Errors never quote the content, which may be secret. aliases limits
+// YAML alias expansion, so pass the same one for all manifests whose objects are in memory together.
 func (m Manifest) Objects(aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
 	if err := aliases.Spend([]byte(m.content)); err != nil {
 		return nil, fmt.Errorf("inline manifest %s: %w", m.Name, err)
@@ -141,8 +142,8 @@ type ManifestChange struct {
 	Before, After Manifest
 }
 
-// ChangedManifests returns the inline and extra manifests that differ between two configs. A manifest that only moves
-// to its own document, or only gets another name or other headers, does not.
+// ChangedManifests returns the inline and extra manifests that differ between two configs. A manifest counts as
+// unchanged if it only moves to its own document, or only gets another name or other headers.
 func ChangedManifests(running, desired Config, talos version.Talos) []ManifestChange {
 	var changes []ManifestChange
 
@@ -160,7 +161,7 @@ func ChangedManifests(running, desired Config, talos version.Talos) []ManifestCh
 	return changes
 }
 
-// isAmong reports whether one of the manifests has the same URL or content. That holds for the zero value too.
+// isAmong reports whether one of the manifests has m's URL and content. It is true for a zero m, which means none.
 func (m Manifest) isAmong(manifests []Manifest) bool {
 	return m.ID == "" || slices.ContainsFunc(manifests, func(other Manifest) bool { return other.URL == m.URL && other.content == m.content })
 }
@@ -203,7 +204,7 @@ func ManifestNotes(running, desired Config, talos version.Talos, prune bool) []s
 	return notes
 }
 
-// objectsByName skips a manifest that cannot be read, which validation reports.
+// objectsByName maps "KIND [NAMESPACE/]NAME" to each object. It skips unreadable manifests, which validation reports.
 func objectsByName(manifests ...Manifest) map[string]map[string]any {
 	byName := map[string]map[string]any{}
 	aliases := &yamlsyntax.AliasBudget{}

@@ -22,7 +22,7 @@ var partialInterfaces = []reflect.Type{
 	reflect.TypeFor[config.NetworkVirtualIPConfig](), reflect.TypeFor[config.NetworkCommonProbeConfig](),
 }
 
-// readMeaning reads a value that has several forms with one meaning. It returns false for any other value.
+// readMeaning stores a value that has several equivalent forms in one normal form. It returns false for other values.
 func (v values) readMeaning(path string, value reflect.Value) bool {
 	if slices.Contains(partialInterfaces, value.Type()) {
 		return v.readEncoded(path, value.Interface())
@@ -44,7 +44,7 @@ func (v values) readMeaning(path string, value reflect.Value) bool {
 	}
 }
 
-// readEncoded reads a document in Talos' encoding, which omits empty lists.
+// readEncoded stores a document in Talos' encoding, which omits empty lists, or as it is if encoding fails.
 func (v values) readEncoded(path string, document any) bool {
 	encoded, err := yaml.Marshal(document)
 	if err != nil {
@@ -87,7 +87,7 @@ const (
 	aescbcKey          = "/Cluster/AESCBCEncryptionSecret"
 )
 
-// readEncryption gives both forms of the etcd encryption settings the same path.
+// readEncryption stores the etcd encryption settings under one path, whether legacy fields or a document set them.
 func (v values) readEncryption(c config.Config) {
 	v.drop(encryptionDocument, secretboxKey, aescbcKey)
 	v.read(encryptionDocument, reflect.ValueOf(EtcdEncryption(c)))

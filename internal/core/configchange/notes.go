@@ -72,7 +72,7 @@ var notes = []struct {
 	},
 	{
 		volumeSizes,
-		(*comparison).growsPastShare,
+		(*comparison).growsPastPercentage,
 		"Talos ignores a maxSize in percent when it grows a volume, and takes all the free space that follows it",
 	},
 }

@@ -54,10 +54,10 @@ func versionOf(image any) version.Kubernetes {
 	return parsed
 }
 
-// Restore reports whether the changes to a desired config only put back values of a previous one. The installer image
-// does not count, because a running node does not read it.
+// Restore reports whether the changes, which lead to desired, do nothing but put back values that previous had. A
+// running node does not read the installer image, so its change is ignored, and alone restores nothing.
 func (c Changes) Restore(desired, previous Config) bool {
-	departs := func(change Change) bool {
+	differsFromPrevious := func(change Change) bool {
 		if change.Type == Reordered {
 			return slices.ContainsFunc(differences(previous, desired), func(other Change) bool { return other.Type == Reordered })
 		}
@@ -65,5 +65,5 @@ func (c Changes) Restore(desired, previous Config) bool {
 		return !change.under(installerImages...) && !reflect.DeepEqual(desired.Value(change), previous.Value(change))
 	}
 
-	return !c.OnlyInstallerImage() && !slices.ContainsFunc(c.Effective(), departs)
+	return !c.OnlyInstallerImage() && !slices.ContainsFunc(c.Effective(), differsFromPrevious)
 }

@@ -54,8 +54,8 @@ func changesMinor(running, desired Config, changes Changes) bool {
 	})
 }
 
-// configuresAPIServer reports whether settings of the API server change with its image. Undoing those must not restart
-// the kubelet, which would stop the broken pod only once it has reached the API.
+// configuresAPIServer reports whether the API server's settings change with its image. It then gets a stage without the
+// kubelet: if an undo restarted the kubelet, that would stop the broken pod only after reaching the API.
 func configuresAPIServer(changes Changes) bool {
 	return slices.ContainsFunc(changes.Effective(), func(c Change) bool { return c.Component == NoComponent && changes.upgradedWith(c) == APIServer })
 }

@@ -42,7 +42,7 @@ func valuesOf(c config.Config, talos version.Talos) values {
 	return v
 }
 
-// readInstall gives both forms of the install settings the same paths.
+// readInstall stores the install settings under the same paths, whether machine.install or a document sets them.
 func (v values) readInstall(c config.Config) {
 	const disk = "/Machine/Install/Disk"
 
@@ -99,7 +99,7 @@ func (v values) call(path string, method reflect.Value) {
 	}
 }
 
-// nameOf keeps the values of different documents at the same position apart.
+// nameOf returns ":NAME" for a named document, or "". It keeps different documents at the same list position apart.
 func nameOf(item reflect.Value) string {
 	if named, ok := reflect.TypeAssert[config.NamedDocument](item); ok {
 		return ":" + named.Name()

@@ -66,7 +66,7 @@ func volumesOf(c config.Config, talos version.Talos) map[string]volume {
 	}
 
 	for _, user := range c.UserVolumeConfigs() {
-		v := data.provisioned(user.Provisioning()).encrypted(user.Encryption()).mounted(user.Filesystem(), user.Mount())
+		v := data.withProvisioning(user.Provisioning()).encrypted(user.Encryption()).withMount(user.Filesystem(), user.Mount())
 		v.Type = user.Type().ValueOrZero().String()
 		v.Filesystem = user.Filesystem().Type().String()
 		v.ProjectQuota = user.Filesystem().ProjectQuotaSupport()
@@ -74,11 +74,11 @@ func volumesOf(c config.Config, talos version.Talos) map[string]volume {
 	}
 
 	for _, raw := range c.RawVolumeConfigs() {
-		byID[constants.RawVolumePrefix+raw.Name()] = data.provisioned(raw.Provisioning()).encrypted(raw.Encryption())
+		byID[constants.RawVolumePrefix+raw.Name()] = data.withProvisioning(raw.Provisioning()).encrypted(raw.Encryption())
 	}
 
 	for _, swap := range c.SwapVolumeConfigs() {
-		byID[constants.SwapVolumePrefix+swap.Name()] = data.provisioned(swap.Provisioning()).encrypted(swap.Encryption())
+		byID[constants.SwapVolumePrefix+swap.Name()] = data.withProvisioning(swap.Provisioning()).encrypted(swap.Encryption())
 	}
 
 	return byID
@@ -97,7 +97,7 @@ func systemVolume(c config.Config, id string, talos version.Talos) volume {
 		encryption = c.Machine().SystemDiskEncryption().Get(id)
 	}
 
-	v = v.provisioned(document.Provisioning()).encrypted(encryption).mounted(document.Filesystem(), document.Mount())
+	v = v.withProvisioning(document.Provisioning()).encrypted(encryption).withMount(document.Filesystem(), document.Mount())
 
 	// From Talos 1.14 on, the mere presence of EPHEMERAL's document turns this option on. Earlier releases ignore it.
 	v.Secure = v.Secure && talos.Contract().AtLeast(14)
@@ -105,7 +105,7 @@ func systemVolume(c config.Config, id string, talos version.Talos) volume {
 	return v
 }
 
-func (v volume) provisioned(p config.VolumeProvisioningConfig) volume {
+func (v volume) withProvisioning(p config.VolumeProvisioningConfig) volume {
 	v.DiskSelector = cmp.Or(p.DiskSelector().ValueOrZero().String(), v.DiskSelector)
 	v.MinSize = p.MinSize().ValueOr(v.MinSize)
 	v.Grow = p.Grow().ValueOr(v.Grow)
@@ -114,7 +114,7 @@ func (v volume) provisioned(p config.VolumeProvisioningConfig) volume {
 	return v
 }
 
-func (v volume) mounted(filesystem config.SystemVolumeFilesystemConfig, mount config.VolumeMountConfig) volume {
+func (v volume) withMount(filesystem config.SystemVolumeFilesystemConfig, mount config.VolumeMountConfig) volume {
 	if xfs := filesystem.XFS(); xfs != nil {
 		v.MinAllocationGroup = xfs.MinAllocationGroupSize().ValueOrZero()
 	}
@@ -180,14 +180,14 @@ func (c *comparison) growsVolume(change Change) bool {
 	return after.Grow && (limitLifted || limitRaised || growthEnabled || percentReplaced)
 }
 
-// growsPastShare holds if the next boot grows a partition whose limit is a percentage.
-func (c *comparison) growsPastShare(change Change) bool {
+// growsPastPercentage holds if the next boot grows a partition whose limit is a percentage.
+func (c *comparison) growsPastPercentage(change Change) bool {
 	_, after := c.volumes(change)
 
 	return c.growsVolume(change) && after.MaxSize.percent > 0 && !after.MaxSize.unlimited()
 }
 
-// lacksVolume holds if the node has reported that it does not have the volume, so that no data depends on its settings.
+// lacksVolume reports whether the node certainly lacks the volume: it failed, or Talos has had the time to find it.
 func (c *comparison) lacksVolume(change Change) bool {
 	status := c.node.Volumes.Of(volumeID(change))
 
@@ -230,7 +230,7 @@ func (c *comparison) keepsMinSize(change Change) bool {
 	return c.loaded() && c.node.Volumes.Of(volumeID(change)).Size >= max(after.MinSize, 1)
 }
 
-// keepsDisk holds if the new selector matches the partition's disk, so a selector can be widened for other nodes.
+// keepsDisk reports whether the new selector still matches the volume's disk, as when it is widened for other nodes.
 func (c *comparison) keepsDisk(change Change) bool {
 	_, after := c.volumes(change)
 	path := c.node.Volumes.Of(volumeID(change)).Disk

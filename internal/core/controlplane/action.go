@@ -166,7 +166,7 @@ func (ReleaseHooks) isAction()        {}
 func (DeleteMachines) isAction()      {}
 func (ReleaseControlPlane) isAction() {}
 
-// Name is an action's name in status and events: that of its type, and None for Rest.
+// Name returns an action's name for status and events: the name of its type, or "None" for Rest.
 func Name(a Action) string {
 	if _, rests := a.(Rest); rests {
 		return "None"

@@ -15,7 +15,7 @@ func (p *planner) adopting() bool {
 	return p.ControlPlane.Spec.Origin == controlplanev1.OriginAdopted && !p.ControlPlane.Adopted
 }
 
-// adoptionHold waits until the Machines represent the whole running control plane, and records that once.
+// adoptionHold blocks planning until the Machines match the adopted control plane, and then records the adoption.
 func adoptionHold(p *planner) *Decision {
 	if !p.adopting() {
 		return nil
@@ -28,7 +28,7 @@ func adoptionHold(p *planner) *Decision {
 	return do(RecordAdoption{}, controlplanev1.PlanRecordingReason, "Recording that every etcd member has a Machine")
 }
 
-// adoptionGap returns what would make Ichor change the control plane if the adoption ended now, or "".
+// adoptionGap returns why the adoption cannot end yet, or "". Ending it earlier would let Ichor change the cluster.
 func adoptionGap(p *planner) string {
 	switch foreign := foreignMachines(p); {
 	case p.ControlPlane.SecretsProblem != "":
@@ -42,7 +42,7 @@ func adoptionGap(p *planner) string {
 	}
 
 	for _, m := range p.live {
-		if gap := machineGap(p, m); gap != "" {
+		if gap := whyNotAdoptable(p, m); gap != "" {
 			return "Machine " + m.Name + " " + gap
 		}
 	}
@@ -59,7 +59,7 @@ func adoptionGap(p *planner) string {
 	}
 }
 
-func machineGap(p *planner, m *Machine) string {
+func whyNotAdoptable(p *planner, m *Machine) string {
 	switch {
 	case !m.Etcd.Answered:
 		return "has not responded: " + m.notStartedReason()

@@ -15,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -28,15 +29,15 @@ const BootstrapWait = 5 * time.Minute
 //
 // Its waits do not block later steps, so a Machine that never starts can be deleted or remediated.
 func planBootstrap(p *planner) *Decision {
-	bad := invalidRecord(p)
+	invalid := invalidRecord(p)
 
 	switch {
-	case bad != nil && p.initialized: // an initialized cluster is never bootstrapped, regardless of the record
-		p.hold(bad)
+	case invalid != nil && p.initialized: // an initialized cluster is never bootstrapped, regardless of the record
+		p.hold(invalid)
 
 		return nil
-	case bad != nil:
-		return bad
+	case invalid != nil:
+		return invalid
 	case p.initialized:
 		return recordDone(p)
 	case len(p.live) == 0:
@@ -83,7 +84,7 @@ func bootstrapOnce(p *planner) *Decision {
 		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notStartedReason())
 	}
 
-	if d := cmp.Or(awaitEtcdDataReports(p), releasedMachines(p), servedElsewhere(p)); d != nil {
+	if d := cmp.Or(awaitEtcdDataReports(p), awaitReleasedMachines(p), servedElsewhere(p)); d != nil {
 		return d
 	}
 
@@ -108,7 +109,7 @@ func callBootstrap(p *planner, record BootstrapRecord, inBothCopies bool) *Decis
 			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
 	}
 
-	if d := cmp.Or(awaitEtcdDataReports(p), releasedMachines(p)); d != nil {
+	if d := cmp.Or(awaitEtcdDataReports(p), awaitReleasedMachines(p)); d != nil {
 		return d
 	}
 
@@ -168,7 +169,7 @@ func etcdLostAdvice(p *planner) string {
 		controlplanev1.EtcdLostAnnotation, p.ControlPlane.Name, machine)
 }
 
-// invalidRecord stops everything when the records cannot be trusted.
+// invalidRecord returns a wait if a copy of the bootstrap record is invalid or the copies name different Machines.
 func invalidRecord(p *planner) *Decision {
 	own := p.ControlPlane.Bootstrap
 	bundle := p.ControlPlane.BundleBootstrap
@@ -205,8 +206,8 @@ func (p *planner) record() (*BootstrapRecord, bool) {
 	}
 }
 
-// recordDone completes the record once the API server has responded, so that the fact survives loss of status. It needs
-// the bundle Secret, without which nothing is bootstrapped either.
+// recordDone marks the bootstrap record as done, so that the API server's first response survives a loss of status. It
+// returns nil if that is recorded, or if the bundle Secret is unusable, which prevents a bootstrap as well.
 func recordDone(p *planner) *Decision {
 	record, inBothCopies := p.record()
 	if (record != nil && record.Done && inBothCopies) || p.ControlPlane.SecretsProblem != "" {
@@ -249,16 +250,8 @@ func (p *planner) machineWithEtcdData() *Machine {
 	return nil
 }
 
-// bootstrapCandidate is the oldest machine that can be bootstrapped.
-func (p *planner) bootstrapCandidate() *Machine {
-	for _, m := range p.live {
-		if m.hasNoEtcdData() {
-			return m
-		}
-	}
-
-	return nil
-}
+// bootstrapCandidate returns the oldest Machine that can be bootstrapped, or nil.
+func (p *planner) bootstrapCandidate() *Machine { return lists.First(p.live, (*Machine).hasNoEtcdData) }
 
 // awaitEtcdDataReports waits for each Machine that may have run etcd to report that it has no etcd data.
 func awaitEtcdDataReports(p *planner) *Decision {
@@ -280,9 +273,9 @@ func awaitEtcdDataReports(p *planner) *Decision {
 		prose.Named(uncertain))
 }
 
-// releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and
-// then break its quorum.
-func releasedMachines(p *planner) *Decision {
+// awaitReleasedMachines returns a wait while a Machine without the etcd hook is being deleted, or else nil. Its node
+// could join a new etcd and then break the quorum when it is switched off.
+func awaitReleasedMachines(p *planner) *Decision {
 	going := p.namesWhere(func(m *Machine) bool { return m.Deletion != nil && !m.Hook })
 	if len(going) == 0 {
 		return nil
@@ -292,8 +285,8 @@ func releasedMachines(p *planner) *Decision {
 		"Cannot bootstrap etcd while a Machine is being deleted, because its node could join and then break quorum. See its Deleting condition: %s", prose.Names(going))
 }
 
-// servedElsewhere blocks bootstrap and the first Machine while another control plane serves this cluster. One response
-// is recorded, because a later failed probe may be transient.
+// servedElsewhere returns a decision that blocks bootstrap and the first Machine if an unknown control plane serves
+// this cluster, or else nil. The first response is recorded for good, because a later probe may fail only transiently.
 func servedElsewhere(p *planner) *Decision {
 	switch {
 	case p.ControlPlane.ServedElsewhere:
@@ -322,7 +315,7 @@ func NeedsEndpointProbe(s Snapshot) bool {
 	case RecordBootstrap:
 		return !action.Record.Done && p.machineWithEtcdData() == nil
 	case ReleaseHook:
-		return p.mayServe(p.machine(action.Machine))
+		return p.mayRunAPIServer(p.machine(action.Machine))
 	case CreateMachine, Bootstrap:
 		return true
 	default:

@@ -35,10 +35,10 @@ func planDefragmentation(p *planner) *Decision {
 		return endAlarm(p)
 	}
 
-	needsEveryMember := p.etcd.Voters()-1 < etcd.Quorum(p.etcd.Voters())
+	pauseCostsQuorum := p.etcd.Voters()-1 < etcd.Quorum(p.etcd.Voters())
 	busy := len(p.leaving) > 0 || otherOperation(p, nil) != nil
 
-	if busy || !p.etcd.MayAdd().OK || (needsEveryMember && !ptr.Deref(settings.AllowDowntime, false)) {
+	if busy || !p.etcd.MayAdd().OK || (pauseCostsQuorum && !ptr.Deref(settings.AllowDowntime, false)) {
 		return nil
 	}
 
@@ -66,9 +66,9 @@ func endAlarm(p *planner) *Decision {
 
 	for _, m := range members {
 		switch database := p.etcd.Database(m); {
-		case !database.Fills(stillFull):
+		case !database.Fills(stillFull): // this member has room again
 		case database.Frees(anything):
-			return nil // its call has failed, and is repeated later
+			return nil // defragmenting it failed, and is retried after defragmentBackoff
 		default:
 			p.hold(wait(controlplanev1.PlanEtcdAlarmReason, "Defragmenting cannot end the alarm NOSPACE, because the live data of etcd member %s fills its quota of %d MiB. "+
 				"Raise quota-backend-bytes in etcd's extraArgs, as docs/how-to/etcd-size.md describes", m, database.Quota>>20))

@@ -73,7 +73,7 @@ func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now 
 	return out
 }
 
-// configDifferences compares field by field, since some can be changed on a running node and others not.
+// configDifferences compares a TalosConfig with spec by field, because only some fields can change on a running node.
 func configDifferences(spec *bootstrapv1.TalosConfigSpec, stored Stored) []Difference {
 	have := withDefaults(stored.Config.Spec)
 	want := withDefaults(*spec)
@@ -140,7 +140,7 @@ func withDefaults(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec 
 	return spec
 }
 
-// RolloutIsDue reports whether spec.rollout.after has come, and follows a creation. A forecast passes it as now.
+// RolloutIsDue reports whether spec.rollout.after has been reached and the Machine was created before it.
 func RolloutIsDue(after, created, now time.Time) bool {
 	return !after.After(now) && created.Before(after)
 }

@@ -39,9 +39,9 @@ func (p *planner) removesDeadMember(action Action) bool {
 	return !member.Healthy()
 }
 
-// noOperationInterferes defers a remediation during a node operation, unless it removes the dead etcd member of another Machine.
+// noOperationInterferes defers remediation during a node operation, unless that runs elsewhere and m's member is dead.
 func noOperationInterferes(p *planner, m *Machine) *rejection {
-	if m.Operation == "" && p.obstructs(m) {
+	if m.Operation == "" && p.hasOnlyDeadMembers(m) {
 		return nil
 	}
 
@@ -61,8 +61,8 @@ func storageAllows(_ *planner, m *Machine) *Decision {
 	return wait(reason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
 }
 
-// needsSurge reports whether the replacement of a deleted Machine must be created first, to receive its volume replicas
-// or to take its place in etcd. It allows one Machine above spec.replicas, and only while storage holds every deletion.
+// needsSurge reports whether a deleted Machine needs its replacement first, to take its volume replicas or its place in
+// etcd. That requires room within the surge limit, and that every deleted Machine is waiting for storage.
 func (p *planner) needsSurge() bool {
 	return len(p.ours) < p.replicas()+p.surge() &&
 		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode || p.heldOutsideEtcd(m) }) &&
@@ -76,7 +76,7 @@ func (m *Machine) heldByStorage() bool { return m.Hook && m.StorageBlocker != ""
 // can join until then. A short outage does not count as dead: EtcdMemberHealthy stays true during its grace period.
 func removeHeldMember(p *planner, m *Machine) *Decision {
 	members := p.etcd.MembersOf(m.Name)
-	dead := len(members) > 0 && p.obstructs(m) && !m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)
+	dead := len(members) > 0 && p.hasOnlyDeadMembers(m) && !m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)
 
 	if !m.heldByStorage() || !dead || !p.etcd.MayRemove(members[0].ID).OK {
 		return nil
@@ -85,7 +85,7 @@ func removeHeldMember(p *planner, m *Machine) *Decision {
 	return removeMember(p, m, members[0])
 }
 
-// heldOutsideEtcd reports whether a deleted Machine certainly has no member, and is kept only for its disks.
+// heldOutsideEtcd reports whether a deleted Machine waits for storage, and certainly has no etcd member anymore.
 func (p *planner) heldOutsideEtcd(m *Machine) bool {
 	return m.Deletion != nil && m.heldByStorage() && len(p.possibleMembers(m)) == 0 && p.etcd.HasQuorum().OK
 }
@@ -94,5 +94,5 @@ func (p *planner) heldOutsideEtcd(m *Machine) bool {
 // may be waiting for a surge Machine that never joins.
 func (p *planner) remediatesDuringStorageWait() bool {
 	return slices.ContainsFunc(p.leaving, (*Machine).heldByStorage) &&
-		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return mayReplace(p, m) == nil })
+		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return whyNotReplaceable(p, m) == nil })
 }

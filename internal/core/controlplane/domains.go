@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest up-to-date machines, so that a
-// rollout ends in balance, then the fewest in all, then by name. It is empty if there is none for control planes.
+// emptiestFailureDomain returns the failure domain for a new Machine, or "" if there is none. It picks the fewest
+// up-to-date Machines, so that a rollout ends in balance, then the fewest Machines overall, then the first name.
 func (p *planner) emptiestFailureDomain() string {
 	if len(p.Cluster.FailureDomains) == 0 {
 		return ""
@@ -32,7 +32,7 @@ func (p *planner) emptiestFailureDomain() string {
 	})
 }
 
-// oldestInFullestDomain prefers Machines outside the control-plane failure domains to those in the fullest one.
+// oldestInFullestDomain returns the oldest Machine of the fullest failure domain. An unlisted domain counts as fullest.
 func (p *planner) oldestInFullestDomain(among []*Machine) *Machine {
 	all := map[string]int{}
 	for _, m := range p.live {

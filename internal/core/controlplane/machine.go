@@ -33,8 +33,8 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 		NodeName: machine.Status.NodeRef.Name, Conditions: machine.Status.Conditions,
 		Addresses:          CanonicalIPs(xslices.Map(machine.Status.Addresses, func(a clusterv1.MachineAddress) string { return a.Address })),
 		Differences:        Differences(spec, stored, now),
-		DeleteRequested:    has(machine, clusterv1.DeleteMachineAnnotation),
-		RemediateRequested: has(machine, clusterv1.RemediateMachineAnnotation),
+		DeleteRequested:    hasAnnotation(machine, clusterv1.DeleteMachineAnnotation),
+		RemediateRequested: hasAnnotation(machine, clusterv1.RemediateMachineAnnotation),
 	}
 
 	owner := metav1.GetControllerOf(machine)
@@ -70,7 +70,7 @@ func (m *Machine) readRecords(machine *clusterv1.Machine) error {
 	}
 
 	// A recorded member implies an address, and a provider ID almost always does. Both survive a move.
-	m.AddressRecorded = has(machine, controlplanev1.HadAddressAnnotation) || len(m.RecordedMembers) > 0
+	m.AddressRecorded = hasAnnotation(machine, controlplanev1.HadAddressAnnotation) || len(m.RecordedMembers) > 0
 	m.HadAddress = m.AddressRecorded || len(m.Addresses) > 0 || m.NodeName != "" || machine.Spec.ProviderID != ""
 
 	if value, ok := machine.Annotations[controlplanev1.RemediationForAnnotation]; ok {
@@ -138,7 +138,7 @@ func CanonicalIPs(addresses []string) []string {
 	return slices.Compact(out)
 }
 
-func has(machine *clusterv1.Machine, annotation string) bool {
+func hasAnnotation(machine *clusterv1.Machine, annotation string) bool {
 	_, ok := machine.Annotations[annotation]
 
 	return ok

@@ -68,7 +68,7 @@ func awaitUnhookedDeletions(p *planner) *Decision {
 			continue
 		}
 
-		if d := lateMember(p, m); d != nil && Acts(d.Action) && (p.removesDeadMember(d.Action) || otherOperation(p, m) == nil) {
+		if d := removeLateMember(p, m); d != nil && Acts(d.Action) && (p.removesDeadMember(d.Action) || otherOperation(p, m) == nil) {
 			return d
 		}
 
@@ -79,8 +79,8 @@ func awaitUnhookedDeletions(p *planner) *Decision {
 	return waits
 }
 
-// lateMember removes a member that belongs to this Machine, or certainly to some deleted Machine.
-func lateMember(p *planner, m *Machine) *Decision {
+// removeLateMember removes an etcd member of m, which is deleted without its hook, or an unmatched one that may be m's.
+func removeLateMember(p *planner, m *Machine) *Decision {
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		if p.etcd.MayRemove(member.ID).OK {
 			through := p.leaderCandidate(member.ID).Host
@@ -122,7 +122,7 @@ func leaveOne(p *planner, m *Machine) *Decision {
 	case len(m.OtherHooks) > 0:
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s will leave etcd after its other pre-terminate hooks are removed: %s", m.Name, prose.Names(m.OtherHooks))
 	case p.nothingToLeave(m):
-		if d := servedElsewhere(p); d != nil && p.mayServe(m) {
+		if d := servedElsewhere(p); d != nil && p.mayRunAPIServer(m) {
 			return holdPossibleAPIServer(m, d)
 		}
 
@@ -140,23 +140,23 @@ func leaveOne(p *planner, m *Machine) *Decision {
 	return removeMember(p, m, members[0])
 }
 
-// nothingToLeave is true before initialization if every other Machine reports no etcd data or never had an address.
-// Unreachable deleted Machines are ignored, or they would block each other.
+// nothingToLeave reports whether m has no etcd cluster to leave: the control plane is not initialized, and no other
+// Machine may have etcd data. Unreachable deleted Machines are ignored, or they would block each other.
 func (p *planner) nothingToLeave(m *Machine) bool {
 	return !p.initialized && !p.anotherBootstraps(m) && len(p.etcd.Members) <= 1 && !slices.ContainsFunc(p.Machines, func(other Machine) bool {
 		return other.Name != m.Name && other.HadAddress && !other.hasNoEtcdData() && (other.Deletion == nil || other.Etcd.Answered)
 	})
 }
 
-// mayServe is true if a Machine may run an API server that Ichor did not bootstrap, as after a move without status.
-func (p *planner) mayServe(m *Machine) bool {
+// mayRunAPIServer reports whether m may run an API server that Ichor did not bootstrap, as after a move without status.
+func (p *planner) mayRunAPIServer(m *Machine) bool {
 	record, _ := p.record()
 
 	return record == nil && m.HadAddress && !m.hasNoEtcdData()
 }
 
-// holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's
-// hook, because the next probe would restore the control plane's annotation.
+// holdPossibleAPIServer adapts a decision of servedElsewhere to the deletion of m, which may run that API server. It
+// tells the user to remove m's hook, because the next probe would restore the control plane's annotation.
 func holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
 	if Acts(served.Action) {
 		return served
@@ -211,9 +211,9 @@ func removeMember(p *planner, m *Machine, member etcd.MemberState) *Decision {
 	}
 }
 
-// leaderCandidate returns the best remaining member. One exists whenever the removal is allowed.
-func (p *planner) leaderCandidate(of etcd.MemberID) etcd.MemberState {
-	return p.etcd.LeaderCandidates(of, namesOf(p.leaderCandidates()))[0]
+// leaderCandidate returns the best member to lead once the given one is gone. One exists if that removal is allowed.
+func (p *planner) leaderCandidate(removed etcd.MemberID) etcd.MemberState {
+	return p.etcd.LeaderCandidates(removed, namesOf(p.leaderCandidates()))[0]
 }
 
 // leaderCandidates ranks the remaining Machines for leadership: up-to-date first, then newest.
@@ -241,7 +241,7 @@ func releaseMachine(p *planner, m *Machine) *Decision {
 			return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: a newly added etcd member may belong to it", m.Name)
 		}
 
-		if d := mayJoin(p, m); d != nil {
+		if d := awaitPossibleJoin(p, m); d != nil {
 			return d
 		}
 
@@ -251,7 +251,7 @@ func releaseMachine(p *planner, m *Machine) *Decision {
 	return removeUnmatchedMember(p, m)
 }
 
-// accounted is true when it is certain which members are on a machine.
+// accounted reports whether m's etcd members are certain: m has reported them, or every member has a known Machine.
 func (p *planner) accounted(m *Machine) bool {
 	return p.etcd.Accounted(m.Name) || len(p.etcd.Unowned()) == 0
 }
@@ -309,8 +309,9 @@ func (p *planner) justAdded(member etcd.MemberState) bool {
 // ShutdownWait limits the wait for a shutdown, after which the Machine is released anyway.
 const ShutdownWait = time.Minute
 
-// shutDown stops a starting node from joining etcd after its release, which could break a two-member quorum. Former
-// members do not rejoin. While a member is unmatched the node stays up, to report that the member is not its own.
+// shutDown stops a deleted node that is still starting, so that it cannot join etcd and break a two-member quorum.
+// Former members do not rejoin, so it skips them. While a member is unmatched, the node stays up to report whether it
+// is its own.
 func shutDown(p *planner, m *Machine) *Decision {
 	if !p.initialized || !m.hasNoEtcdData() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil
@@ -329,9 +330,9 @@ func shutDown(p *planner, m *Machine) *Decision {
 	}
 }
 
-// mayJoin delays deleting a starting Machine that cannot be shut down, because it has not confirmed that it has no etcd
-// data. Its node could become the second voter and then break quorum unnoticed, for example during a pause.
-func mayJoin(p *planner, m *Machine) *Decision {
+// awaitPossibleJoin delays deleting a starting Machine that has not reported whether it has etcd data, and so cannot be
+// shut down. Its node could become the second voter and then break quorum unnoticed, for example during a pause.
+func awaitPossibleJoin(p *planner, m *Machine) *Decision {
 	isStarting := p.isNew(m) && m.HadAddress && len(m.RecordedMembers) == 0
 	if !isStarting || p.etcd.Voters() > 1 || m.hasNoEtcdData() || !m.ShutdownCalled.IsZero() {
 		return nil

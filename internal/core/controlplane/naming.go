@@ -68,7 +68,7 @@ func MachineName(text string, naming Naming) (string, error) {
 // the template and its output.
 func CheckNaming(text string) error {
 	for _, name := range []string{"c", strings.Repeat("c", maxName)} {
-		var made []string
+		var generated []string
 
 		for _, random := range []string{"aaaaa", "bbbbb"} {
 			each, err := MachineName(text, Naming{Cluster: name, ControlPlane: name, Random: random})
@@ -76,10 +76,10 @@ func CheckNaming(text string) error {
 				return err
 			}
 
-			made = append(made, each)
+			generated = append(generated, each)
 		}
 
-		if made[0] == made[1] {
+		if generated[0] == generated[1] {
 			return errors.New("every Machine would have the same name: it must contain {{ .random }}")
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -63,6 +65,7 @@ func planOrphanRemoval(p *planner) *Decision {
 		"Etcd member %s %s: removing it through Machine %s", orphan, what, through)
 }
 
+// orphanRemovalBlocker returns the wait that keeps an orphan in etcd, or nil. what describes the orphan in messages.
 func orphanRemovalBlocker(p *planner, orphan *etcd.MemberState, what string) *Decision {
 	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
 		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
@@ -76,13 +79,13 @@ func orphanRemovalBlocker(p *planner, orphan *etcd.MemberState, what string) *De
 	}
 
 	if !orphan.Healthy() {
-		return nil // See removesDeadMember.
+		return nil // Removing a dead member waits for no node operation, which may itself wait for etcd.
 	}
 
 	return otherOperation(p, nil)
 }
 
-// graceOf returns the remaining grace period of an unmatched or unstarted member. It elapses only for Orphans.
+// graceOf returns the grace period left for an unmatched or unstarted member: all of it until p.Orphans lists it.
 func graceOf(p *planner, orphan etcd.MemberID) time.Duration {
 	since, seen := p.Orphans[orphan]
 	if !seen {
@@ -92,7 +95,7 @@ func graceOf(p *planner, orphan etcd.MemberID) time.Duration {
 	return since.Add(OrphanGrace).Sub(p.Now)
 }
 
-// neverStarted is a member whose node has no data for it.
+// neverStarted returns the first etcd member that was added but whose node has no data for it, or nil.
 func (p *planner) neverStarted() *etcd.MemberState {
 	for i := range p.etcd.Members {
 		if m := &p.etcd.Members[i]; m.Pending {
@@ -107,15 +110,9 @@ func (p *planner) neverStarted() *etcd.MemberState {
 func Orphans(s Snapshot) []etcd.MemberID { return orphansOf(EtcdOf(s)) }
 
 func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
-	var out []etcd.MemberID
+	orphans := xslices.Filter(cluster.Members, func(m etcd.MemberState) bool { return m.Orphan() || m.Pending })
 
-	for _, m := range cluster.Members {
-		if m.Orphan() || m.Pending {
-			out = append(out, m.ID)
-		}
-	}
-
-	return out
+	return xslices.Map(orphans, func(m etcd.MemberState) etcd.MemberID { return m.ID })
 }
 
 // NeedsNodes reports whether the decision needs the workload cluster's Nodes, which an unmatched member may run on.

@@ -154,9 +154,10 @@ func (p *planner) machine(name string) *Machine {
 	return nil
 }
 
+// finishPlan completes a decision: it merges in the recorded waits, and sets the remediation note and requeue delay.
 func finishPlan(p *planner, d Decision) Decision {
 	if !Acts(d.Action) && len(p.held) > 0 {
-		d = heldWaits(p, d)
+		d = mergeHeldWaits(p, d)
 	}
 
 	d = explainLostQuorum(p, d)
@@ -187,8 +188,8 @@ func (p *planner) note(d Decision) *RemediationNote {
 	return nil
 }
 
-// heldWaits merges the waits that steps recorded with hold, using the first reason and the shortest retry delay.
-func heldWaits(p *planner, last Decision) Decision {
+// mergeHeldWaits merges the waits recorded by hold, and last if it is a wait, with the first reason and shortest delay.
+func mergeHeldWaits(p *planner, last Decision) Decision {
 	all := p.held
 	if _, waits := last.Action.(Wait); waits {
 		all = append(slices.Clip(all), last)
@@ -275,6 +276,7 @@ func planHooks(p *planner) *Decision {
 	return nil
 }
 
+// recordMember records a node's etcd member ID on its Machine, once the member list confirms the ID.
 func recordMember(p *planner) *Decision {
 	for _, m := range p.ours {
 		if m.Deletion != nil && !m.Hook {
@@ -309,7 +311,7 @@ func recordAddress(p *planner) *Decision {
 // awaitHealthy waits for unhealthy or starting Machines and members.
 func awaitHealthy(p *planner) *Decision {
 	if !p.initialized {
-		return nil // bootstrap already reported the wait
+		return nil // planBootstrap has already reported the wait
 	}
 
 	for _, m := range p.live {
@@ -354,7 +356,7 @@ func namesOf(machines []*Machine) []string {
 	return xslices.Map(machines, func(m *Machine) string { return m.Name })
 }
 
-// namesWhere selects among all control-plane Machines, regardless of owner.
+// namesWhere returns the names of the control-plane Machines that selects accepts, regardless of their owner.
 func (p *planner) namesWhere(selects func(*Machine) bool) (names []string) {
 	for i := range p.Machines {
 		if m := &p.Machines[i]; selects(m) {

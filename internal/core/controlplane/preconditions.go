@@ -121,11 +121,12 @@ func replaceable(p *planner, _ *Machine) *Decision {
 	return firstUnmet(p, firstMachine, nil)
 }
 
+// topologySettled waits while the Cluster's topology is about to change the control plane's version.
 func topologySettled(p *planner, _ *Machine) *Decision {
 	topology := p.Cluster.TopologyVersion
 	step := p.Cluster.UpgradeStep
-	own := p.ControlPlane.Spec.Version
-	if topology == "" || topology == own || step == own {
+	current := p.ControlPlane.Spec.Version
+	if topology == "" || topology == current || step == current {
 		return nil
 	}
 
@@ -151,10 +152,10 @@ func (p *planner) lastMachineDeleting() bool {
 	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
 }
 
-// otherOperation checks for an in-place operation or a storage evacuation on another Machine.
-func otherOperation(p *planner, beside *Machine) *Decision {
+// otherOperation returns a wait if a Machine other than except has an in-place operation or a storage evacuation.
+func otherOperation(p *planner, except *Machine) *Decision {
 	for _, m := range p.ours {
-		if m != beside && m.Operation != "" {
+		if m != except && m.Operation != "" {
 			return wait(controlplanev1.PlanOperationRunningReason, "An operation is running on Machine %s: %s", m.Name, m.Operation)
 		}
 	}
@@ -194,7 +195,7 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 	}
 
 	switch {
-	case m == nil && p.replaces() != nil && anotherServes:
+	case m == nil && p.pendingReplacement() != nil && anotherServes:
 		return nil
 	case unhealthy != "":
 		return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", unhealthy)
@@ -318,7 +319,7 @@ func (m *Machine) causeRank(condition string) int {
 // StartWait is the time allowed for a server to install, boot, and join etcd and Kubernetes.
 const StartWait = 10 * time.Minute
 
-// isNew is true within StartWait of creation, or of deletion if clock skew makes that earlier.
+// isNew reports whether m was created less than StartWait ago. If clock skew dates its deletion earlier, that counts.
 func (p *planner) isNew(m *Machine) bool {
 	start := m.Created
 	if m.Deletion != nil && m.Deletion.Since.Before(start) {
@@ -328,7 +329,7 @@ func (p *planner) isNew(m *Machine) bool {
 	return p.Now.Before(start.Add(StartWait))
 }
 
-// isStarting is true for a young, responding Machine whose components are starting or absent. That is no failure.
+// isStarting reports whether m is new and has no service error, and its components are starting or all still absent.
 func (p *planner) isStarting(m *Machine) bool {
 	anyComponent := slices.ContainsFunc(componentConditions, func(name string) bool {
 		c := meta.FindStatusCondition(m.Conditions, name)
@@ -348,7 +349,7 @@ func (m *Machine) failingService() string {
 	return m.ServiceError + ". Correct the machine config"
 }
 
-// notJoined explains why a Machine has no Node or no control plane.
+// notJoined returns why a Machine has no Node or runs no control-plane components, or "" if no cause is known.
 func (p *planner) notJoined(m *Machine) string {
 	if m.ServiceError != "" {
 		return m.failingService()

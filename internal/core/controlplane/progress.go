@@ -26,8 +26,8 @@ func RolledOut(reason, message string) metav1.Condition {
 	return condition
 }
 
-// Headline returns what the Cluster shows of a plan. It has the plan's message only for a lasting state, because the
-// message of a running rollout changes with each step, and every write to a Cluster wakes many controllers.
+// Headline returns the message that the Cluster shows for a plan: the plan's own if it waits for the user or a
+// schedule. A running rollout gets a constant one, because every write to a Cluster wakes many controllers.
 func Headline(reason, message string) string {
 	if row := reasons.Of(reason); row.Class == reasons.NeedsUser || row.Scheduled {
 		return message

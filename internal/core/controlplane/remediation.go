@@ -69,21 +69,21 @@ func planRemediation(p *planner) *Decision {
 	}
 
 	for _, m := range all {
-		if mayReplace(p, m) == nil {
+		if whyNotReplaceable(p, m) == nil {
 			return replaceUnhealthy(p, m)
 		}
 	}
 
-	recordRejection(p, all[0], mayReplace(p, all[0]))
+	recordRejection(p, all[0], whyNotReplaceable(p, all[0]))
 
 	return nil
 }
 
-// mayReplace returns the first precondition's rejection, or nil.
-func mayReplace(p *planner, m *Machine) *rejection {
+// whyNotReplaceable returns the first precondition's rejection, or nil.
+func whyNotReplaceable(p *planner, m *Machine) *rejection {
 	for _, each := range remediation {
-		if n := each.check(p, m); n != nil {
-			return n
+		if rejected := each.check(p, m); rejected != nil {
+			return rejected
 		}
 	}
 
@@ -105,20 +105,20 @@ func replaceUnhealthy(p *planner, m *Machine) *Decision {
 	return do(DeleteMachine{m.Name}, controlplanev1.PlanRemediatingReason, "%s", message)
 }
 
-func recordRejection(p *planner, m *Machine, n *rejection) {
+func recordRejection(p *planner, m *Machine, rejected *rejection) {
 	reason := controlplanev1.MachineCannotBeRemediatedReason
-	if n.deferred {
+	if rejected.deferred {
 		reason = controlplanev1.MachineRemediationDeferredReason
 	}
 
-	p.remediation = &RemediationNote{m.Name, reason, prose.Shorten(n.message)}
+	p.remediation = &RemediationNote{m.Name, reason, prose.Shorten(rejected.message)}
 
-	d := wait(reason, "Cannot replace unhealthy Machine %s: %s", m.Name, n.message)
-	d.RetryAfter = n.after
+	d := wait(reason, "Cannot replace unhealthy Machine %s: %s", m.Name, rejected.message)
+	d.RetryAfter = rejected.after
 	p.hold(d)
 }
 
-// noteDeleting keeps the status of a machine that is being deleted because it was unhealthy.
+// noteDeleting reports the remediation as in progress while the Machine in its record is being deleted.
 func noteDeleting(p *planner) {
 	if record := p.ControlPlane.Remediation; record != nil {
 		if m := p.machine(record.Machine); m != nil && m.Deletion != nil {
@@ -127,8 +127,8 @@ func noteDeleting(p *planner) {
 	}
 }
 
-// replaces returns the record of a remediation whose replacement has not been created yet, or nil.
-func (p *planner) replaces() *RemediationRecord {
+// pendingReplacement returns the record of a remediation whose Machine is gone but not replaced yet, or nil.
+func (p *planner) pendingReplacement() *RemediationRecord {
 	record := p.ControlPlane.Remediation
 	if record == nil || p.machine(record.Machine) != nil || hasReplacement(p, record) {
 		return nil
@@ -169,8 +169,8 @@ func (m *Machine) unhealthy() bool {
 		meta.IsStatusConditionFalse(m.Conditions, clusterv1.MachineOwnerRemediatedCondition)
 }
 
-// unhealthy orders the unhealthy Machines: already recorded, requested by a user, without a Node, unhealthy member,
-// unhealthy components.
+// unhealthy returns the Machines to remediate, in order: the one in the remediation record, those requested by a user,
+// those without a Node, those with an unhealthy etcd member or component, and then the oldest.
 func (p *planner) unhealthy() []*Machine {
 	all := xslices.Filter(p.live, (*Machine).unhealthy)
 
@@ -210,7 +210,7 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	}
 
 	// The new record replaces the previous one but keeps its retry count.
-	if pending := p.replaces(); pending != nil {
+	if pending := p.pendingReplacement(); pending != nil {
 		next.RetryCount = pending.RetryCount
 	}
 
@@ -221,10 +221,10 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 
 	retry := time.Duration(ptr.Deref(spec.RetryPeriodSeconds, 0)) * time.Second
 	if left := last.Timestamp.Add(retry).Sub(p.Now); left > 0 {
-		n := deferRemediation("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
-		n.after = left
+		deferred := deferRemediation("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
+		deferred.after = left
 
-		return next, n
+		return next, deferred
 	}
 
 	if spec.MaxRetry != nil && last.RetryCount >= int(*spec.MaxRetry) {
@@ -250,9 +250,9 @@ func retryLimits(p *planner, m *Machine) *rejection {
 		return nil
 	}
 
-	_, n := nextRecord(p, m)
+	_, rejected := nextRecord(p, m)
 
-	return n
+	return rejected
 }
 
 // noOtherDeletion defers remediating m while another Machine is being deleted. If m has no healthy etcd member, it
@@ -267,7 +267,7 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 			continue
 		}
 
-		if !other.Hook || !other.Deletion.AtHook {
+		if !other.Hook || !other.Deletion.AtHook { // not at the etcd hook, so it cannot be waiting for etcd
 			return deferral(noMachineDeleting(p, m))
 		}
 
@@ -285,16 +285,16 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 func replacementFirst(p *planner, m *Machine) *rejection {
 	// If a Machine is still being deleted, it waits for a new member (see noOtherDeletion), which cannot be added until
 	// m is gone.
-	record := p.replaces()
-	if record == nil || p.obstructs(m) || len(p.leaving) > 0 {
+	record := p.pendingReplacement()
+	if record == nil || p.hasOnlyDeadMembers(m) || len(p.leaving) > 0 {
 		return nil
 	}
 
 	return deferRemediation("the replacement for %s has not been created yet", record.Machine)
 }
 
-// obstructs reports whether all of a Machine's etcd members are unhealthy, which blocks etcd.Cluster.MayAdd.
-func (p *planner) obstructs(m *Machine) bool {
+// hasOnlyDeadMembers reports whether m may have etcd members and all are unhealthy. etcd accepts no new member then.
+func (p *planner) hasOnlyDeadMembers(m *Machine) bool {
 	members := p.possibleMembers(m)
 
 	return len(members) > 0 && !slices.ContainsFunc(members, etcd.MemberState.Healthy)
@@ -310,7 +310,7 @@ func notBootstrapMachine(p *planner, m *Machine) *rejection {
 		return rejectRemediation("it has etcd data, and the control plane is not initialized. Fix the node, or delete the Machine if you do not need its data")
 	case record != nil && record.Machine == m.Name:
 		return rejectRemediation("etcd may have been bootstrapped on it. Fix the node, or delete the Machine if you do not need its data")
-	case p.ControlPlane.ServedElsewhere && p.mayServe(m):
+	case p.ControlPlane.ServedElsewhere && p.mayRunAPIServer(m):
 		return rejectRemediation("it may run the Kubernetes API server that responded at this cluster's endpoint. Fix the node, or delete the Machine if it does not")
 	default:
 		return nil
@@ -331,7 +331,7 @@ func noMachineStarting(p *planner, m *Machine) *rejection {
 	}
 
 	for _, other := range p.live {
-		blockedByUnhealthy := len(p.etcd.MembersOf(other.Name)) == 0 && p.obstructs(m)
+		blockedByUnhealthy := len(p.etcd.MembersOf(other.Name)) == 0 && p.hasOnlyDeadMembers(m)
 		if other != m && other.NodeName == "" && !other.unhealthy() && !blockedByUnhealthy {
 			return deferRemediation("Machine %s is still starting", other.Name)
 		}

@@ -31,8 +31,7 @@ func (r APIRemoval) NeedsCheck() bool {
 	return r.Removes(r.to.Minor())
 }
 
-// Removes reports whether the change removes an API that is served up to the release before a minor version, without
-// the user's consent.
+// Removes reports whether the upgrade reaches a minor version whose API removals the user has not accepted.
 func (r APIRemoval) Removes(minor uint64) bool {
 	return !r.from.IsZero() && max(r.from.Minor(), r.accepted.Minor()) < minor && minor <= r.to.Minor()
 }

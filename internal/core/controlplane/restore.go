@@ -21,8 +21,8 @@ func RestoreHold(checksum string) string { return holdPrefix + checksum }
 // IsRestoreHold reports whether a value of EtcdRestoreAnnotation holds the control plane.
 func IsRestoreHold(value string) bool { return strings.HasPrefix(value, holdPrefix) }
 
-// restoreHold takes no action, so the annotation alone never destroys anything. The command deletes Machines only while
-// the reason is WaitingForRestore, which shows that their replacement can be created.
+// restoreHold blocks all actions while etcd restore deletes the Machines, so the annotation alone destroys nothing. The
+// command starts only on the reason WaitingForRestore, which is given only if a new first Machine can be created.
 func restoreHold(p *planner) *Decision {
 	if !p.ControlPlane.HeldForRestore {
 		return nil
@@ -38,7 +38,7 @@ func restoreHold(p *planner) *Decision {
 		controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
 }
 
-// waitForOneCluster holds every action until the other cluster has been silent for a while.
+// waitForOneCluster blocks every action while a second cluster has recently responded in place of this one.
 func waitForOneCluster(p *planner) *Decision {
 	if p.ControlPlane.SecondCluster == "" {
 		return nil
@@ -47,7 +47,7 @@ func waitForOneCluster(p *planner) *Decision {
 	return wait(controlplanev1.PlanSecondClusterReason, "%s", p.ControlPlane.SecondCluster)
 }
 
-// explainLostQuorum replaces a wait for the members or their Machines with its cause, if that is the loss of most members.
+// explainLostQuorum replaces a wait for unhealthy Machines or members with a lost-quorum message, if that is the cause.
 func explainLostQuorum(p *planner, d Decision) Decision {
 	symptoms := []string{controlplanev1.PlanMachineUnhealthyReason, controlplanev1.PlanEtcdUnknownReason}
 	if _, waits := d.Action.(Wait); !waits || !slices.Contains(symptoms, d.Reason) {

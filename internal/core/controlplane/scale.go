@@ -47,7 +47,7 @@ func planRollout(p *planner) *Decision {
 	return d
 }
 
-// outdated returns the Machines to replace, and holds a wait for the other outdated ones.
+// outdated returns the Machines to replace. It also records a wait for outdated Machines that are not to be replaced.
 func (p *planner) outdated() []*Machine {
 	strategy := p.strategy()
 
@@ -67,12 +67,12 @@ func (p *planner) outdated() []*Machine {
 
 	switch {
 	case len(stuck) > 0 && strategy.Type == controlplanev1.OnDeleteRollout:
-		p.hold(wait(controlplanev1.PlanOnDeleteReason, "Machines are replaced when they are deleted (spec.rollout.strategy.type OnDelete): %s", described(stuck)))
+		p.hold(wait(controlplanev1.PlanOnDeleteReason, "Machines are replaced when they are deleted (spec.rollout.strategy.type OnDelete): %s", describeOutdated(stuck)))
 	case len(stuck) > 0:
 		p.hold(wait(controlplanev1.PlanInPlaceImpossibleReason,
-			"Some changes cannot be applied in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", described(stuck)))
+			"Some changes cannot be applied in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", describeOutdated(stuck)))
 	case len(inPlace) > 0:
-		p.hold(wait(controlplanev1.PlanInPlaceReason, "Waiting for node operations to update Machines in place: %s", described(inPlace)))
+		p.hold(wait(controlplanev1.PlanInPlaceReason, "Waiting for node operations to update Machines in place: %s", describeOutdated(inPlace)))
 	}
 
 	return replace
@@ -116,7 +116,7 @@ func planScaling(p *planner) *Decision {
 			return d
 		}
 
-		if record := p.replaces(); record != nil {
+		if record := p.pendingReplacement(); record != nil {
 			return do(p.create(), controlplanev1.PlanRemediatingReason, "Creating a replacement for unhealthy Machine %s", record.Machine)
 		}
 
@@ -134,7 +134,7 @@ func planScaling(p *planner) *Decision {
 }
 
 func (p *planner) create() CreateMachine {
-	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.replaces(), Version: p.versionUntilWindow()}
+	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.pendingReplacement(), Version: p.versionUntilWindow()}
 }
 
 // nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in
@@ -162,6 +162,6 @@ func (m *Machine) describeDifferences() string {
 	return strings.Join(xslices.Map(m.Differences, func(d Difference) string { return d.Message }), ", ")
 }
 
-func described(machines []*Machine) string {
+func describeOutdated(machines []*Machine) string {
 	return prose.InOrder(xslices.Map(machines, func(m *Machine) string { return "Machine " + m.Name + " (" + m.describeDifferences() + ")" }))
 }

@@ -234,8 +234,8 @@ var componentConditions = required[:3]
 // joinConditions are the conditions that must hold for other machines to join.
 var joinConditions = []string{controlplanev1.MachineAPIServerPodHealthyCondition, controlplanev1.MachineEtcdMemberHealthyCondition}
 
-// ShowsAPIServer is true if the Machine has a Node, which proves that an API server responded. Released Machines do not
-// count: their API server disappears with them, which would leave the control plane initialized without etcd.
+// ShowsAPIServer reports whether the Machine has a Node, which proves that an API server responded. A deleted Machine
+// without the hook does not count: the control plane would stay initialized after its etcd is gone with that Machine.
 func (m *Machine) ShowsAPIServer() bool {
 	return m.NodeName != "" && (m.Deletion == nil || m.Hook)
 }

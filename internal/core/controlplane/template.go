@@ -26,8 +26,8 @@ func templateRecordOf(machine *clusterv1.Machine) TemplateRecord {
 	return TemplateRecord{name, digest}
 }
 
-// MatchedTemplate returns the record for a Machine that is known to match the wanted template. A digest never changes
-// once it is recorded, because an edit of a template reaches no existing Machine.
+// MatchedTemplate returns the template record to store on a Machine, and false unless it is known to match want. A
+// recorded digest is kept, because editing a template does not change existing Machines.
 func MatchedTemplate(want clusterv1.ContractVersionedObjectReference, stored Stored) (TemplateRecord, bool) {
 	_, _, known := clonedFrom(stored)
 	if !known || stored.TemplateDigest == "" || infrastructureDifference(want, stored) != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// awaitsWindow reports whether no replacement of an outdated Machine may start. One that has its new Machine finishes.
+// awaitsWindow reports whether a closed maintenance window delays replacements. One whose new Machine exists goes on.
 func (p *planner) awaitsWindow() bool {
 	return p.ControlPlane.ClosedWindow != "" && len(p.live) <= p.replicas()
 }
@@ -20,7 +20,7 @@ func reportClosedWindow(p *planner) *Decision {
 		return nil
 	}
 
-	return wait(controlplanev1.OutsideWindowReason, "Waiting to replace %s: %s", described(outdated), p.ControlPlane.ClosedWindow)
+	return wait(controlplanev1.OutsideWindowReason, "Waiting to replace %s: %s", describeOutdated(outdated), p.ControlPlane.ClosedWindow)
 }
 
 // versionUntilWindow returns the newest Kubernetes version of the Machines while an upgrade waits for its window, and
@@ -38,8 +38,8 @@ func (p *planner) versionUntilWindow() string {
 	)
 
 	for _, m := range p.ours {
-		if has, err := version.ParseKubernetes(m.Version); err == nil && (newestText == "" || has.Compare(newest) > 0) {
-			newest = has
+		if current, err := version.ParseKubernetes(m.Version); err == nil && (newestText == "" || current.Compare(newest) > 0) {
+			newest = current
 			newestText = m.Version
 		}
 	}

@@ -88,5 +88,5 @@ var catalog = map[version.Defect]description{
 	},
 }
 
-// reportedByRule is for a defect that a validation rule reports at the field that triggers it.
+// reportedByRule matches no machine. It is for a defect that a validation rule already reports at the offending field.
 func reportedByRule(*Machine) bool { return false }

@@ -87,7 +87,7 @@ func Unchecked(talos version.Talos) string {
 		"which defaults it changes, or its defects: read its release notes", talos.MinorName())
 }
 
-// Reassurance is for iSCSI users who upgrade to the first fixed release, which Longhorn's manual seems to rule out too.
+// Reassurance returns a note for iSCSI users that Talos v1.13.9 is safe despite Longhorn's warning, or otherwise "".
 func (m *Machine) Reassurance(talos version.Talos) string {
 	const patched = "v1.13.9"
 

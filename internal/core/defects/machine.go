@@ -47,7 +47,7 @@ type Node struct {
 	Disks func() []volumes.Disk
 }
 
-// config is empty if Config does not load, as may happen with placeholders for missing Secrets.
+// config loads Config once. The result is empty if that fails, as may happen with placeholders for missing Secrets.
 func (m *Machine) config() config.Provider {
 	if m.loaded == nil {
 		var err error
@@ -122,7 +122,7 @@ func (m *Machine) verifiesKubernetesImages() bool {
 	})
 }
 
-// needsBuiltInIPVS is false on a worker, whose config does not show the mode of kube-proxy.
+// needsBuiltInIPVS reports whether kube-proxy uses IPVS and ip_vs is not loaded. A worker's config lacks the mode.
 func (m *Machine) needsBuiltInIPVS() bool {
 	proxy := m.config().K8sProxyConfig()
 	if proxy == nil || !proxy.Enabled() {
@@ -168,7 +168,7 @@ func (m *Machine) bootsFromSDCard() bool { return m.bootsFrom("mmc", sdCardSelec
 
 func (m *Machine) bootsFromUSB() bool { return m.bootsFrom("usb", usbSelector) }
 
-// bootsFrom uses the transport of the node's system disk or, if that is unknown, the config's install disk selection.
+// bootsFrom reports whether the system disk has the transport or, if unknown, the install disk matches selector.
 func (m *Machine) bootsFrom(transport string, selector *regexp.Regexp) bool {
 	if m.Node.Disks != nil {
 		for _, disk := range m.Node.Disks() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -32,7 +33,7 @@ func ordered(members []Member) []Member {
 	return slices.SortedFunc(slices.Values(members), byID)
 }
 
-// agree selects the authoritative member list and sets the Agreement.
+// agree sets Agreement, Leader and Problem, and returns the member list of a quorum, or else the best supported one.
 func (c *Cluster) agree(hosts []Host) []Member {
 	claims := claimsOf(hosts)
 	if len(claims) == 0 {
@@ -51,7 +52,7 @@ func (c *Cluster) agree(hosts []Host) []Member {
 	case 0:
 		best := claims[0] // the one that most of its voters report
 		c.Agreement = NoQuorum
-		c.Problem = best.shortfall()
+		c.Problem = best.describeMissingQuorum()
 
 		return best.members
 	case 1:
@@ -124,7 +125,7 @@ func voter(members []Member, id MemberID) bool {
 	return id != 0 && slices.ContainsFunc(members, func(m Member) bool { return m.ID == id && !m.Learner })
 }
 
-// quorum is the leader that a quorum of the list's voters follows.
+// quorum returns the leader that a quorum of the list's voters follows, and false if there is none.
 func (l *claim) quorum() (MemberID, bool) {
 	if leader, most := l.followed(); most >= Quorum(l.voters()) {
 		return leader, true
@@ -145,7 +146,7 @@ func (l *claim) followed() (leader MemberID, most int) {
 
 		for j, other := range l.hosts {
 			first := slices.IndexFunc(l.hosts, func(h *Host) bool { return h.View.Self == other.View.Self && h.View.Leader == host.View.Leader })
-			if first == j {
+			if first == j { // other follows this leader, and no earlier host has counted its member ID
 				followers++
 			}
 		}
@@ -160,10 +161,10 @@ func (l *claim) followed() (leader MemberID, most int) {
 }
 
 func (l *claim) voters() int {
-	return count(l.members, func(m Member) bool { return !m.Learner })
+	return lists.Count(l.members, func(m Member) bool { return !m.Learner })
 }
 
-func (l *claim) shortfall() string {
+func (l *claim) describeMissingQuorum() string {
 	voters := l.voters()
 	_, followers := l.followed()
 

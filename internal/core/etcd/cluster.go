@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
+
+	"github.com/maesh-dev/ichor/internal/core/lists"
 )
 
 // Agreement describes how far the nodes agree on membership.
@@ -135,7 +137,7 @@ func Assess(hosts []Host) Cluster {
 	c.Members = xslices.Map(list, func(m Member) MemberState { return MemberState{Member: m} })
 	c.match(hosts)
 	c.collectAlarms(hosts)
-	c.judge()
+	c.evaluateHealth()
 
 	return c
 }
@@ -159,14 +161,14 @@ func Quorum(voters int) int { return voters/2 + 1 }
 
 // Voters is how many members have a vote.
 func (c Cluster) Voters() int {
-	return count(c.Members, func(m MemberState) bool { return !m.Learner })
+	return lists.Count(c.Members, func(m MemberState) bool { return !m.Learner })
 }
 
 // Healthy is how many voters are healthy.
-func (c Cluster) Healthy() int { return c.healthyBeside(0) }
+func (c Cluster) Healthy() int { return c.healthyExcept(0) }
 
-func (c Cluster) healthyBeside(id MemberID) int {
-	return count(c.Members, func(m MemberState) bool { return !m.Learner && m.ID != id && m.Healthy() })
+func (c Cluster) healthyExcept(id MemberID) int {
+	return lists.Count(c.Members, func(m MemberState) bool { return !m.Learner && m.ID != id && m.Healthy() })
 }
 
 // Member finds a member by its ID.
@@ -210,9 +212,9 @@ func (c Cluster) Unowned() []MemberState {
 // Orphan reports whether the member matches no machine or has lost its data.
 func (m MemberState) Orphan() bool { return m.Evidence == NoEvidence || m.Left }
 
-// Accounted reports whether a machine's etcd membership is known. Either it certainly has a member, or it reports no
-// etcd data or its recorded member was removed. In the latter cases it must not be a candidate for any member, because
-// it may have joined or rejoined since its last report.
+// Accounted reports whether it is known which etcd member a machine has, if any. It is known if a member certainly
+// belongs to the machine. It is also known if the node reports no etcd data or its recorded member was removed, unless
+// it matches a listed member by name or address: it may have joined since its last report.
 func (c Cluster) Accounted(host string) bool {
 	h := c.host(host)
 
@@ -226,16 +228,6 @@ func (c Cluster) Accounted(host string) bool {
 
 		return knownAbsent && !slices.ContainsFunc(c.Members, func(m MemberState) bool { return slices.Contains(m.Candidates, host) })
 	}
-}
-
-func count[M any](members []M, ok func(M) bool) (n int) {
-	for _, m := range members {
-		if ok(m) {
-			n++
-		}
-	}
-
-	return n
 }
 
 func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }

@@ -13,7 +13,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 )
 
-// match finds each member's machine. The stronger evidence wins; of two machines with the same strong evidence neither does.
+// match assigns each member to the machine with the strongest evidence. A tie between machines counts as weak evidence.
 func (c *Cluster) match(hosts []Host) {
 	for i := range c.Members {
 		m := &c.Members[i]
@@ -75,7 +75,7 @@ func gather(m Member, hosts []Host) evidence {
 			continue // the node's report outranks a name or a possibly reused address
 		}
 
-		if h.at(addresses) {
+		if h.hasAddress(addresses) {
 			e.address.add(h.Name)
 		}
 
@@ -92,7 +92,7 @@ func gather(m Member, hosts []Host) evidence {
 	return e
 }
 
-func (h *Host) at(addresses []netip.Addr) bool {
+func (h *Host) hasAddress(addresses []netip.Addr) bool {
 	for _, text := range h.Addresses {
 		if address, err := netip.ParseAddr(text); err == nil && slices.Contains(addresses, address.Unmap()) {
 			return true
@@ -123,25 +123,26 @@ func (h *Host) denies(m Member) bool {
 	}
 }
 
-// strongest picks the best match. Ambiguous strong evidence counts as weak: it can block a removal but not justify one.
+// strongest returns the best matching machine, the evidence, and all candidates if that is weak. Strong evidence for
+// several machines counts as weak: it can block a removal but not justify one. An unstarted member has no name.
 func (e *evidence) strongest(unstarted bool) (string, Evidence, []string) {
 	switch {
 	case e.self.one():
 		return e.self.first, BySelf, nil
 	case !e.self.none():
-		return weak(e.self)
+		return weakMatch(e.self)
 	case e.record.one():
 		return e.record.first, ByRecord, nil
 	case !e.record.none():
-		return weak(e.record)
+		return weakMatch(e.record)
 	case e.address.one() && (unstarted || (e.name.one() && e.name.first == e.address.first)):
 		return e.address.first, ByNameAndAddress, nil
 	default:
-		return weak(e.address, e.name)
+		return weakMatch(e.address, e.name)
 	}
 }
 
-func weak(all ...claimants) (string, Evidence, []string) {
+func weakMatch(all ...claimants) (string, Evidence, []string) {
 	var candidates []string
 
 	for _, each := range all {
@@ -210,21 +211,21 @@ func (c *Cluster) collectAlarms(hosts []Host) {
 	slices.SortFunc(c.Alarms, func(a, b Alarm) int { return cmp.Or(cmp.Compare(a.Member, b.Member), strings.Compare(a.Type, b.Type)) })
 }
 
-func (c *Cluster) judge() {
-	var farthest uint64
+func (c *Cluster) evaluateHealth() {
+	var highestApplied uint64
 
 	for _, m := range c.Members {
 		if view, ok := c.own(m); ok {
-			farthest = max(farthest, view.Applied)
+			highestApplied = max(highestApplied, view.Applied)
 		}
 	}
 
 	for i := range c.Members {
-		c.Members[i].Problem = c.problem(c.Members[i], farthest)
+		c.Members[i].Problem = c.problem(c.Members[i], highestApplied)
 	}
 }
 
-// own returns the current view of the member's own node.
+// own returns the report of the node that runs the member, and false if no node reports running it now.
 func (c *Cluster) own(m MemberState) (*View, bool) {
 	if m.Evidence != BySelf {
 		return nil, false
@@ -253,7 +254,7 @@ func (c *Cluster) problem(m MemberState, highestApplied uint64) string {
 	case m.Name == "":
 		return c.unstarted(m)
 	case !ok:
-		return c.silence(m)
+		return c.whyUnreported(m)
 	case view.Leader == 0:
 		return "has no leader"
 	case c.Leader != 0 && view.Leader != c.Leader:
@@ -276,8 +277,8 @@ func (c *Cluster) unstarted(m MemberState) string {
 	return "has not started"
 }
 
-// silence explains why the member's own node does not report it.
-func (c *Cluster) silence(m MemberState) string {
+// whyUnreported explains why the member's own node does not report it.
+func (c *Cluster) whyUnreported(m MemberState) string {
 	h := c.host(m.Host)
 
 	switch {

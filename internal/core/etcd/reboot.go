@@ -2,6 +2,8 @@
 
 package etcd
 
+import "github.com/maesh-dev/ichor/internal/core/lists"
+
 // MayReboot reports whether a machine may be rebooted. Every other member must be a healthy voter, even where quorum
 // would tolerate a second failure. The health of the machine's own member does not matter. The only member gives the
 // reason LastMember, also when it is down.
@@ -27,11 +29,11 @@ func (c Cluster) MayReboot(host string) Verdict {
 		return no(AlarmRaised, "%s", c.alarms())
 	}
 
-	if count(c.Members, func(m MemberState) bool { return m.ID != own && !m.Healthy() }) > 0 {
-		return no(QuorumAtRisk, "all other etcd members must be healthy: %s", c.complaints(own))
+	if lists.Count(c.Members, func(m MemberState) bool { return m.ID != own && !m.Healthy() }) > 0 {
+		return no(QuorumAtRisk, "all other etcd members must be healthy: %s", c.describeUnhealthy(own))
 	}
 
-	if c.healthyBeside(own) < Quorum(c.Voters()) {
+	if c.healthyExcept(own) < Quorum(c.Voters()) {
 		return no(QuorumAtRisk, "etcd has %d voting members and would lose quorum; scale the control plane to 3", c.Voters())
 	}
 

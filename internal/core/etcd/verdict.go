@@ -74,13 +74,13 @@ func (c Cluster) MayRemove(id MemberID) Verdict {
 		votersLeft--
 	}
 
-	if healthy := c.healthyBeside(id); healthy < Quorum(votersLeft) {
+	if healthy := c.healthyExcept(id); healthy < Quorum(votersLeft) {
 		return no(QuorumAtRisk, "without etcd member %s, %d of %d voting members would be healthy and %d are needed: %s",
-			m, healthy, votersLeft, Quorum(votersLeft), c.complaints(id))
+			m, healthy, votersLeft, Quorum(votersLeft), c.describeUnhealthy(id))
 	}
 
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("without etcd member %s, %d of %d voting members are healthy, %d are needed",
-		m, c.healthyBeside(id), votersLeft, Quorum(votersLeft))}
+		m, c.healthyExcept(id), votersLeft, Quorum(votersLeft))}
 }
 
 // MaySpare reports whether a member without a known machine may be removed. It is stricter than MayRemove: even if the
@@ -91,7 +91,7 @@ func (c Cluster) MaySpare(id MemberID) Verdict {
 		return verdict
 	}
 
-	if healthy := c.healthyBeside(id); healthy < Quorum(c.Voters()) {
+	if healthy := c.healthyExcept(id); healthy < Quorum(c.Voters()) {
 		return no(QuorumAtRisk, "apart from etcd member %s, %d voting members are healthy, and %d are needed to remove one",
 			id, healthy, Quorum(c.Voters()))
 	}
@@ -116,7 +116,7 @@ func (c Cluster) MayAdd() Verdict {
 	}
 
 	if c.Healthy() < c.Voters() {
-		return no(QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and %d of %d are: %s", c.Healthy(), c.Voters(), c.complaints(0))
+		return no(QuorumAtRisk, "etcd accepts a new member only when all voting members are healthy, and %d of %d are: %s", c.Healthy(), c.Voters(), c.describeUnhealthy(0))
 	}
 
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
@@ -129,7 +129,7 @@ func (c Cluster) HasQuorum() Verdict {
 	}
 
 	if c.Healthy() < Quorum(c.Voters()) {
-		return no(QuorumAtRisk, "%d of %d voting etcd members are healthy and %d are needed: %s", c.Healthy(), c.Voters(), Quorum(c.Voters()), c.complaints(0))
+		return no(QuorumAtRisk, "%d of %d voting etcd members are healthy and %d are needed: %s", c.Healthy(), c.Voters(), Quorum(c.Voters()), c.describeUnhealthy(0))
 	}
 
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
@@ -169,10 +169,10 @@ func (c Cluster) trusted() Verdict {
 	return no(MembersUnknown, "%s", c.Problem)
 }
 
-// joining names a learner or unstarted member other than beside, or returns "".
-func (c Cluster) joining(beside MemberID) string {
+// joining returns the name of a learner or unstarted member other than except, or "". An except of 0 excludes none.
+func (c Cluster) joining(except MemberID) string {
 	for _, m := range c.Members {
-		if m.ID != beside && (m.Learner || m.Name == "") {
+		if m.ID != except && (m.Learner || m.Name == "") {
 			return m.String()
 		}
 	}
@@ -184,13 +184,14 @@ func (c Cluster) alarms() string {
 	return prose.InOrder(xslices.Map(c.Alarms, func(alarm Alarm) string { return alarm.Of() + " has the alarm " + c.Explain(alarm) }))
 }
 
-// Explain returns an alarm with its remedy, addressed to the member's own node for NOSPACE, and otherwise to another.
+// Explain returns the text of an alarm with its remedy, which names a node to run a command on. That is the node of the
+// alarmed member for NOSPACE, and another member's node for other alarms. If there is no such node, any is named.
 func (c Cluster) Explain(alarm Alarm) string {
 	var address string
 
 	for _, m := range slices.Backward(c.Members) {
 		host := c.host(m.Host)
-		if suits := (m.ID == alarm.Member) == (alarm.Type == noSpace); host != nil && (suits || address == "") {
+		if rightNode := (m.ID == alarm.Member) == (alarm.Type == noSpace); host != nil && (rightNode || address == "") {
 			address = cmp.Or(append(slices.Clone(host.Addresses), host.NodeName, host.Name)...)
 		}
 	}
@@ -198,11 +199,11 @@ func (c Cluster) Explain(alarm Alarm) string {
 	return alarm.Explain(address)
 }
 
-func (c Cluster) complaints(beside MemberID) string {
+func (c Cluster) describeUnhealthy(except MemberID) string {
 	var out []string
 
 	for _, m := range c.Members {
-		if m.ID != beside && !m.Healthy() {
+		if m.ID != except && !m.Healthy() {
 			out = append(out, fmt.Sprintf("%s %s", m, m.Problem))
 		}
 	}

@@ -40,7 +40,7 @@ type contradictions struct {
 	constants map[string]any
 }
 
-type demand struct {
+type constraint struct {
 	// values are the boundary values to test.
 	values []any
 	fits   func(any) bool
@@ -51,22 +51,22 @@ func (c contradictions) impossible(expr ast.Expr) bool {
 	case operators.LogicalOr:
 		return c.impossible(args[0]) && c.impossible(args[1])
 	case operators.LogicalAnd:
-		demands := map[string][]demand{}
+		constraints := map[string][]constraint{}
 
-		return !c.collect(expr, demands) || slices.ContainsFunc(slices.Collect(maps.Values(demands)), unsatisfiable)
+		return !c.collect(expr, constraints) || slices.ContainsFunc(slices.Collect(maps.Values(constraints)), unsatisfiable)
 	default:
 		return false
 	}
 }
 
 // collect gathers a conjunction's constraints by field. It returns false if any operand is impossible on its own.
-func (c contradictions) collect(expr ast.Expr, demands map[string][]demand) bool {
+func (c contradictions) collect(expr ast.Expr, constraints map[string][]constraint) bool {
 	if function, args := called(expr); function == operators.LogicalAnd {
-		return c.collect(args[0], demands) && c.collect(args[1], demands)
+		return c.collect(args[0], constraints) && c.collect(args[1], constraints)
 	}
 
-	if path, asked, ok := c.demandOf(expr); ok {
-		demands[path] = append(demands[path], asked)
+	if path, asked, ok := c.constraintOf(expr); ok {
+		constraints[path] = append(constraints[path], asked)
 
 		return true
 	}
@@ -75,14 +75,14 @@ func (c contradictions) collect(expr ast.Expr, demands map[string][]demand) bool
 }
 
 // unsatisfiable reports whether no boundary value satisfies all constraints.
-func unsatisfiable(demands []demand) bool {
-	if len(demands) < 2 {
+func unsatisfiable(constraints []constraint) bool {
+	if len(constraints) < 2 {
 		return false
 	}
 
-	for _, asked := range demands {
+	for _, asked := range constraints {
 		for _, value := range asked.values {
-			if !slices.ContainsFunc(demands, func(each demand) bool { return !each.fits(value) }) {
+			if !slices.ContainsFunc(constraints, func(each constraint) bool { return !each.fits(value) }) {
 				return false
 			}
 		}
@@ -91,8 +91,8 @@ func unsatisfiable(demands []demand) bool {
 	return true
 }
 
-// demandOf extracts the constraint from a boolean field or a comparison of a field with a constant.
-func (c contradictions) demandOf(expr ast.Expr) (path string, asked demand, ok bool) {
+// constraintOf extracts the constraint from a boolean field or a comparison of a field with a constant.
+func (c contradictions) constraintOf(expr ast.Expr) (path string, asked constraint, ok bool) {
 	if path = pathOf(expr); path != "" {
 		return path, equals(true), true
 	}
@@ -105,7 +105,7 @@ func (c contradictions) demandOf(expr ast.Expr) (path string, asked demand, ok b
 
 		return path, equals(false), path != ""
 	case len(args) != 2:
-		return "", demand{}, false
+		return "", constraint{}, false
 	case function == operators.In:
 		return c.membership(args)
 	}
@@ -120,7 +120,7 @@ func (c contradictions) demandOf(expr ast.Expr) (path string, asked demand, ok b
 	}
 
 	if path = pathOf(left); path == "" || !known {
-		return "", demand{}, false
+		return "", constraint{}, false
 	}
 
 	asked, ok = compare(function, constant)
@@ -136,16 +136,16 @@ var mirrored = map[string]string{
 }
 
 // membership extracts the constraint from "field in [constants]".
-func (c contradictions) membership(args []ast.Expr) (path string, asked demand, ok bool) {
+func (c contradictions) membership(args []ast.Expr) (path string, asked constraint, ok bool) {
 	path = pathOf(args[0])
 	if path == "" || args[1].Kind() != ast.ListKind {
-		return "", demand{}, false
+		return "", constraint{}, false
 	}
 
 	for _, element := range args[1].AsList().Elements() {
 		constant, known := c.constant(element)
 		if !known {
-			return "", demand{}, false
+			return "", constraint{}, false
 		}
 
 		asked.values = append(asked.values, constant)
@@ -156,24 +156,25 @@ func (c contradictions) membership(args []ast.Expr) (path string, asked demand, 
 	return path, asked, true
 }
 
-func equals(constant any) demand {
-	return demand{[]any{constant}, func(value any) bool { return value == constant }}
+func equals(constant any) constraint {
+	return constraint{[]any{constant}, func(value any) bool { return value == constant }}
 }
 
-// anotherText represents any string that differs from all constants.
-const anotherText = "\x00"
+// otherString represents any string that differs from all constants.
+const otherString = "\x00"
 
-func compare(function string, constant any) (demand, bool) {
+// compare returns the constraint "field FUNCTION constant", and false if the comparison cannot be analyzed.
+func compare(function string, constant any) (constraint, bool) {
 	switch function {
 	case operators.Equals:
 		return equals(constant), true
 	case operators.NotEquals:
-		return demand{others(constant), func(value any) bool { return value != constant }}, true
+		return constraint{others(constant), func(value any) bool { return value != constant }}, true
 	}
 
 	number, isNumber := constant.(float64)
 	if !isNumber {
-		return demand{}, false
+		return constraint{}, false
 	}
 
 	holds, known := map[string]func(float64) bool{
@@ -183,7 +184,7 @@ func compare(function string, constant any) (demand, bool) {
 		operators.GreaterEquals: func(value float64) bool { return value >= number },
 	}[function]
 
-	return demand{[]any{number - 1, number, number + 1}, func(value any) bool {
+	return constraint{[]any{number - 1, number, number + 1}, func(value any) bool {
 		given, isNumber := value.(float64)
 
 		return isNumber && holds(given)
@@ -198,7 +199,7 @@ func others(constant any) []any {
 	case float64:
 		return []any{constant - 1, constant + 1}
 	default:
-		return []any{anotherText}
+		return []any{otherString}
 	}
 }
 

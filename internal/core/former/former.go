@@ -84,7 +84,7 @@ func (m Member) Remedy(cluster string) string {
 // Members are the former members of one control plane.
 type Members []Member
 
-// Read returns those that the annotations of a TalosControlPlane list.
+// Read returns the former members that the annotations of a TalosControlPlane list.
 func Read(annotations map[string]string) (members Members, _ error) {
 	if value, found := annotations[controlplanev1.FormerMembersAnnotation]; found && json.Unmarshal([]byte(value), &members) != nil {
 		return nil, fmt.Errorf("annotation %s of the TalosControlPlane is invalid: remove it", controlplanev1.FormerMembersAnnotation)
@@ -93,7 +93,7 @@ func Read(annotations map[string]string) (members Members, _ error) {
 	return members, nil
 }
 
-// Store writes them into the annotations, and withdraws the consent to erase any other.
+// Store writes the members into the annotations. It keeps the user's consent to erase only for members still listed.
 func (all Members) Store(object *metav1.ObjectMeta) {
 	erasable := xslices.Filter(all, func(m Member) bool { return m.MayErase(object.Annotations) })
 
@@ -110,7 +110,7 @@ func (all Members) Store(object *metav1.ObjectMeta) {
 	}
 }
 
-// With adds a member, unless its Machine is listed.
+// With returns the list with m added, unless its Machine is listed. The oldest entries are dropped beyond maxMembers.
 func (all Members) With(m Member) Members {
 	if _, listed := all.Named(m.Machine); listed {
 		return all
@@ -129,7 +129,7 @@ func (all Members) Named(name string) (Member, bool) {
 	return all[i], true
 }
 
-// MayErase reports whether the user has consented. Consent names the Machine, and so covers no later use of the host.
+// MayErase reports whether the user agreed to erase the node. Consent names the Machine, so it covers no later use.
 func (m Member) MayErase(annotations map[string]string) bool {
 	names := strings.Split(annotations[controlplanev1.EraseFormerMembersAnnotation], ",")
 

@@ -62,7 +62,7 @@ func (m Member) Next(s Sighting) Action {
 	hasOtherData := s.Etcd.Self != 0 && !isMember
 
 	// A new Machine claims its TalosHost before the node gets a config. Other providers may report the address late.
-	mayBeNew := m.Host == "" && slices.ContainsFunc(s.Machines, mayBeAnywhere)
+	mayBeNew := m.Host == "" && slices.ContainsFunc(s.Machines, isControlPlaneWithoutAddress)
 
 	switch {
 	case s.Wiped, s.Etcd.Data == etcd.DataAbsent, hasOtherData, slices.ContainsFunc(s.Machines, m.reusedBy):
@@ -83,7 +83,7 @@ func (m Member) reusedBy(machine clusterv1.Machine) bool {
 	return sameHost || sameNode
 }
 
-func mayBeAnywhere(machine clusterv1.Machine) bool {
+func isControlPlaneWithoutAddress(machine clusterv1.Machine) bool {
 	_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
 
 	return controlPlane && len(machine.Status.Addresses) == 0

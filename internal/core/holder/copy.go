@@ -17,7 +17,7 @@ import (
 // maxRefused bounds the record. A copy that drops out of the list has long recorded the objection on its Cluster.
 const maxRefused = 16
 
-// MaySucceed reports whether a manager is a later copy of the holder's objects, to which the holder has not objected.
+// MaySucceed reports whether m may become the next holder: it is a later copy of the holder's objects, and not refused.
 func (r Record) MaySucceed(m Manager) bool {
 	// The original precedes its copies, even if it was copied before it could record itself.
 	precedes := m.ID == m.Lineage || slices.Contains(r.Earlier, m.ID)
@@ -25,7 +25,7 @@ func (r Record) MaySucceed(m Manager) bool {
 	return m.ID != r.ID && m.Lineage == r.Lineage && !precedes && !slices.Contains(r.Refused, m.ID)
 }
 
-// Yields reports whether the holder is paused, so that the target of a move need not wait for its objection.
+// Yields reports whether m may succeed the holder at once, because the holder is paused, as during a move.
 func (r Record) Yields(m Manager) bool { return r.Paused && r.MaySucceed(m) }
 
 // Objecting returns the Record after the holder has refused all claimants.
@@ -54,7 +54,7 @@ func IsWaitingCopy(cluster *clusterv1.Cluster) bool {
 	return id != "" && id != string(cluster.UID)
 }
 
-// Waiting tells the user of a copy what it waits for.
+// Waiting returns the message for a restored Cluster that is paused until it may become the holder.
 func Waiting(cluster *clusterv1.Cluster, timeout time.Duration) string {
 	_, term := LastKnown(cluster)
 
@@ -74,7 +74,7 @@ func WasRefused(cluster *clusterv1.Cluster) bool {
 	return PausedByIchor(cluster) && !IsWaitingCopy(cluster)
 }
 
-// EndsLastKnownTerm reports whether the user has taken over from the last holder that the Cluster knew.
+// EndsLastKnownTerm reports whether the take-over annotation names the term of the last holder that the Cluster knew.
 func EndsLastKnownTerm(cluster *clusterv1.Cluster) bool {
 	_, marked := LastKnown(cluster)
 	term := cmp.Or(cluster.Annotations[controlplanev1.HeldTermAnnotation], marked)

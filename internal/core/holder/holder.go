@@ -73,7 +73,7 @@ func ManagerOf(cluster *clusterv1.Cluster, name string) Manager {
 	return Manager{ID: string(cluster.UID), Lineage: cmp.Or(cluster.Annotations[controlplanev1.LineageAnnotation], string(cluster.UID)), Name: name}
 }
 
-// Term identifies the time for which the current holder has the cluster.
+// Term returns the name of the current holder's tenure, such as "term-2". The user names it to take the cluster over.
 func (r Record) Term() string { return "term-" + strconv.Itoa(len(r.Earlier)+1) }
 
 // Admits reports whether a manager is the holder, or may become it at once. takeOver is the term that the user has asked to end.
@@ -83,7 +83,8 @@ func (r Record) Admits(m Manager, takeOver string) bool {
 	return vacant || r.Readmits(m, takeOver)
 }
 
-// Readmits is Admits for a manager that has been refused. Its objects may be out of date by now, so only the user brings it back.
+// Readmits reports whether a manager that was refused earlier may act as the holder. Unlike Admits, a vacancy is not
+// enough: its objects may be out of date, so the user must take over.
 func (r Record) Readmits(m Manager, takeOver string) bool {
 	return r.ID == m.ID || takeOver == r.Term()
 }
@@ -100,9 +101,9 @@ func (r Record) HeldBy(m Manager) Record {
 	}
 }
 
-// Overrules reports whether a Cluster manages its cluster whatever the record is. The cluster's administrator can write
-// any record, and a snapshot brings back an old one, so this is decided in the management cluster alone. A copy has
-// another UID, and does not inherit it.
+// Overrules reports whether a take-over or restore annotation with the Cluster's own UID makes it the holder regardless
+// of the record. The record cannot decide that, because the workload cluster's administrator can write any, and a
+// snapshot brings back an old one. A copy of the Cluster has another UID, so the annotation does nothing there.
 func Overrules(cluster *clusterv1.Cluster) bool {
 	uid := string(cluster.UID)
 

@@ -16,7 +16,7 @@ func Adoptable(host *infrastructurev1.TalosHost) bool {
 	return err == nil && unclaimed && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
-// MayHaveSurvived reports whether a host is free, and not known to be in maintenance mode.
+// MayHaveSurvived reports whether a free host may still run as a node: no probe has found it in maintenance mode.
 func MayHaveSurvived(host *infrastructurev1.TalosHost) bool {
 	return Adoptable(host) && !claimable(host)
 }

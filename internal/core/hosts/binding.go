@@ -9,6 +9,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
@@ -110,7 +111,7 @@ func HasOldValuesOf(machine *clusterv1.Machine, host *infrastructurev1.TalosHost
 	return machine.Annotations[infrastructurev1.HostValuesAnnotation] != "" && !hasValuesOf(machine, host)
 }
 
-// release lets the deletion wait until the host has been reset or retained.
+// release decides for a deleted TalosHostMachine. Its finalizer stays until the host has been reset or retained.
 func (b Binding) release() BindingDecision {
 	released := b.Host == nil
 	unlinked := b.Machine != nil && b.labeledHost() != "" && !b.Machine.Status.NodeRef.IsDefined()
@@ -202,13 +203,7 @@ func (b Binding) candidates() []*infrastructurev1.TalosHost {
 }
 
 func (b Binding) candidate(name string) *infrastructurev1.TalosHost {
-	for _, host := range b.candidates() {
-		if host.Name == name {
-			return host
-		}
-	}
-
-	return nil
+	return lists.First(b.candidates(), func(host *infrastructurev1.TalosHost) bool { return host.Name == name })
 }
 
 func (b Binding) labeledHost() string { return b.Machine.Labels[infrastructurev1.HostLabel] }

@@ -76,7 +76,7 @@ func hash(name string) uint64 {
 	return sum.Sum64()
 }
 
-// mix combines two hashes. FNV alone orders similar names alike for every Machine.
+// mix combines two hashes into a rank. With FNV alone, all Machines would order similar host names in the same way.
 func mix(a, b uint64) uint64 {
 	high, low := bits.Mul64(a, b)
 
@@ -91,7 +91,7 @@ func claimable(host *infrastructurev1.TalosHost) bool {
 	return ready != nil && ready.Reason == infrastructurev1.AvailableReason && current && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
-// explain names the hosts that only a problem keeps from being free, with one remedy. It omits counts to stay stable.
+// explain returns the message that no host is available, with the unready hosts and one remedy. Counts would churn it.
 func (r Request) explain(matching []*infrastructurev1.TalosHost) string {
 	var problems, remedies []string
 

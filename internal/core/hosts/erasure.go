@@ -12,6 +12,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -33,7 +34,7 @@ type Erasure struct {
 	Separate string `json:"separate,omitempty"`
 }
 
-// HardwareID returns a disk's serial number or WWID, or "" if neither tells it from the host's other disks.
+// HardwareID returns a disk's serial number or WWID, or "" if it has none or another disk of the host has the same.
 func (n Node) HardwareID(disk infrastructurev1.HostDisk) string {
 	id := cmp.Or(disk.Serial, disk.WWID)
 	shared := slices.ContainsFunc(n.Disks, func(other infrastructurev1.HostDisk) bool {
@@ -49,13 +50,7 @@ func (n Node) HardwareID(disk infrastructurev1.HostDisk) string {
 
 // portLink returns the link that names the port of a disk, or "".
 func (n Node) portLink(disk infrastructurev1.HostDisk) string {
-	for _, link := range n.DiskDetails[disk.Path].Links {
-		if strings.HasPrefix(link, "/dev/disk/by-path/") {
-			return link
-		}
-	}
-
-	return ""
+	return lists.First(n.DiskDetails[disk.Path].Links, func(link string) bool { return strings.HasPrefix(link, "/dev/disk/by-path/") })
 }
 
 // findDisk returns the disk with a device path, a link or a HardwareID.
@@ -89,9 +84,9 @@ func (s Snapshot) erasure() Erasure {
 	return erasure
 }
 
-// resetAdvice returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and
-// without the address, the default nodes of the user's talosconfig. It names no other disk, because their paths may
-// have swapped since the release.
+// resetAdvice returns advice with the talosctl command that puts the host back in maintenance mode. Without labels the
+// command would wipe the whole system disk, and without the address the talosconfig's default nodes. It names no other
+// disk, because device paths may have swapped since the release.
 func (s Snapshot) resetAdvice() string {
 	command := prose.ShellWords("talosctl", "reset", "--nodes", s.Spec.Address, "--endpoints", s.Spec.Address, "--graceful=false", "--reboot",
 		"--system-labels-to-wipe", "STATE,EPHEMERAL"+s.Record.Erasure.Separate)
@@ -114,7 +109,7 @@ func (l *leftovers) add(format string, args ...any) {
 	l.findings = append(l.findings, fmt.Sprintf(format, args...))
 }
 
-// leftovers inspects a host in maintenance mode that has been a node, whoever has reset it.
+// leftovers returns the data that is still on a host in maintenance mode, if it has been a node, whoever reset it.
 func (s Snapshot) leftovers() leftovers {
 	var left leftovers
 
@@ -172,7 +167,7 @@ func (s Snapshot) checkWipeDisks(left *leftovers) {
 			left.add("disk %s is missing", name)
 		case s.Node.DiskDetails[disk.Path].Unprobed:
 			left.add("Talos has not read %s", disk.Path)
-		case disk.Use == "":
+		case disk.Use == "": // The disk is empty.
 		case id == "" || id != s.Node.HardwareID(disk) || disk.Use == infrastructurev1.DiskSystem:
 			left.add("%s holds data, and no recorded serial number shows that it is the disk that %s meant", DescribeDisk(disk), name)
 
@@ -186,7 +181,7 @@ func (s Snapshot) checkWipeDisks(left *leftovers) {
 	}
 }
 
-// finishReset erases what the reset has left on a host that is back in maintenance mode.
+// finishReset wipes the data that Ichor's reset has left on a host in maintenance mode, or else retains the host.
 func (s Snapshot) finishReset() Decision {
 	left := s.leftovers()
 	status := s.status(infrastructurev1.ReleasingReason, "is in maintenance mode, but its reset is incomplete: %s",

@@ -93,8 +93,8 @@ type Config struct {
 	NodeIDKey bool
 }
 
-// doomed returns why the host would be erased and then not work, if it would.
-func (s Snapshot) doomed() Status {
+// whyInstallWouldFail returns why the host would not work after its disk was erased, or the zero Status.
+func (s Snapshot) whyInstallWouldFail() Status {
 	install := &s.Install
 	if install.Cluster == nil {
 		return Status{}
@@ -115,7 +115,7 @@ func (s Snapshot) doomed() Status {
 		return s.unsuitable("would get hostname %s, which TalosHost %s has too; give each its own", install.Config.Hostname, install.SameHostname)
 	case install.SameAddress != "":
 		return s.unsuitable("would get the address of TalosHost %s as a static one; correct its patch", install.SameAddress)
-	case s.Node.hasTalos():
+	case s.Node.needsNoInstall():
 		return Status{}
 	case s.Record.Schematic != "" && !slices.Contains(install.Schematics, s.Record.Schematic):
 		return s.unsuitable("would install schematic %.8s, which the TalosClusterConfig no longer has; check the new one", s.Record.Schematic)
@@ -145,7 +145,8 @@ func (i Install) awaitedSchematic() string {
 	return ""
 }
 
-// hasServiceFamily counts the addresses of all links, because a host that Ichor reaches by IPv6 may also have IPv4.
+// hasServiceFamily reports whether the kubelet can get a node IP: the config selects one, or an address on any link has
+// the IP family of a service subnet. A host that Ichor reaches by IPv6 may also have IPv4.
 func (s Snapshot) hasServiceFamily() bool {
 	if s.Install.Config.SelectsNodeIP {
 		return true

@@ -14,15 +14,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// unsuitableImage compares the installer with the image that the host booted, which is known to work on it. Of a custom
-// installer, only the version is known.
+// unsuitableImage returns why the installer would not work on the host, or the zero Status. It compares the installer
+// with the booted image, which is known to work. Of a custom installer, only the version can be checked.
 func (s Snapshot) unsuitableImage() Status {
 	if version.TooNew(s.Node.Version, s.Install.AllowUnknownMinor) {
 		return s.status(infrastructurev1.TalosTooNewReason, "runs Talos %s, but this release of Ichor knows only versions up to %s; "+
 			"boot an image of %[2]s or older, or %s", s.Node.Version, version.NewestKnown(), version.TooNewRemedy(s.Node.Version))
 	}
 
-	if s.Node.hasTalos() {
+	if s.Node.needsNoInstall() {
 		return Status{}
 	}
 
@@ -39,7 +39,7 @@ func (s Snapshot) unsuitableImage() Status {
 	}
 }
 
-// installerImage returns Talos' default if the config has none. From 1.14 on, Talos may derive it from its boot entry.
+// installerImage returns the config's installer, or Talos' default before 1.14. Later ones may derive it from the boot.
 func (s Snapshot) installerImage() string {
 	booted, err := version.ParseTalos(s.Node.Version)
 	if s.Install.Config.Installer == "" && err == nil && !booted.Contract().AtLeast(14) {
@@ -49,7 +49,8 @@ func (s Snapshot) installerImage() string {
 	return s.Install.Config.Installer
 }
 
-// wrongSignature relies on the Image Factory, which signs only its Secure Boot images, and gives each a schematic.
+// wrongSignature returns why a host with Secure Boot would not boot the installed image, or the zero Status. The Image
+// Factory signs only its Secure Boot images and gives each a schematic, so a host without one uses its own keys.
 func (s Snapshot) wrongSignature(image bootstrapv1.InstallerSpec) Status {
 	switch {
 	case !s.Node.SecureBoot:
@@ -104,8 +105,8 @@ func (s Snapshot) wrongSchematic(id string) Status {
 	}
 }
 
-// hasTalos reports whether the host keeps the Talos that it booted, so that no installer runs.
-func (n Node) hasTalos() bool {
+// needsNoInstall reports whether the host keeps the Talos that it booted, so that no installer runs.
+func (n Node) needsNoInstall() bool {
 	return n.InContainer() || slices.ContainsFunc(n.Disks, func(disk infrastructurev1.HostDisk) bool { return disk.Use == infrastructurev1.DiskSystem })
 }
 

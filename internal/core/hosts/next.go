@@ -40,8 +40,8 @@ type Decision struct {
 	Status
 }
 
-// After returns the record that follows the call. rejection is empty unless the host rejected it. The next probe shows
-// the effect of any other outcome.
+// After returns the record to store after the call. rejection is the host's error if it rejected the call, and
+// otherwise empty. The next probe shows any other outcome.
 func (d Decision) After(rejection string) Record {
 	if d.Call != ShutDown {
 		d.Record.Problem = rejection
@@ -100,14 +100,14 @@ func (s Snapshot) claimed() Decision {
 
 	s.Record.Schematic = cmp.Or(s.Record.Schematic, s.Install.awaitedSchematic())
 
-	if problem := cmp.Or(s.unsuitableImage(), s.doomed()); problem.isSet() {
+	if problem := cmp.Or(s.unsuitableImage(), s.whyInstallWouldFail()); problem.isSet() {
 		return s.stay(problem)
 	}
 
 	return s.install()
 }
 
-// install sends the config. It first discards bootstrap data that may predate an edit, such as a corrected disk.
+// install decides to send the config. It first discards bootstrap data that may predate an edit, such as a fixed disk.
 func (s Snapshot) install() Decision {
 	waiting := s.waitingForData()
 	if s.Record.Problem != "" {
@@ -154,7 +154,7 @@ func (s Snapshot) provisioning() Decision {
 		return s.provisioned()
 	}
 
-	if s.Node.Mode != Maintenance || !s.settled() || !s.Claimant.wantsHost() {
+	if s.Node.Mode != Maintenance || !s.lastCallSettled() || !s.Claimant.wantsHost() {
 		return s.stay(cmp.Or(s.wrongUUID(), s.starting()))
 	}
 
@@ -195,7 +195,7 @@ func (s Snapshot) provisioned() Decision {
 	return s.stay(Status{Reason: infrastructurev1.ProvisionedReason})
 }
 
-// notConfigurable returns why the host must not receive a config, if it must not.
+// notConfigurable returns why the host must not receive a config, or the zero Status.
 func (s Snapshot) notConfigurable() Status {
 	return cmp.Or(s.duplicate(), s.notIn(Maintenance), s.wrongUUID(), s.wrongFingerprint())
 }
@@ -211,6 +211,7 @@ func (s Snapshot) duplicate() Status {
 	return s.status(infrastructurev1.DuplicateAddressReason, "shares an address with %s; correct or delete one of them", s.Duplicate)
 }
 
+// notIn returns the problem if the host is not in the given mode, and otherwise the zero Status.
 func (s Snapshot) notIn(mode Mode) Status {
 	switch {
 	case s.Node.Mode == mode:
@@ -239,7 +240,7 @@ func (s Snapshot) wrongUUID() Status {
 }
 
 func (s Snapshot) wrongFingerprint() Status {
-	if expected := s.Spec.CertificateFingerprint; expected == "" || expected == s.Node.Boot {
+	if expected := s.Spec.CertificateFingerprint; expected == "" || expected == s.Node.Boot { // Boot is the fingerprint here.
 		return Status{}
 	}
 
@@ -248,8 +249,8 @@ func (s Snapshot) wrongFingerprint() Status {
 			"copy spec.certificateFingerprint from the console again, shortly before the host is claimed")
 }
 
-// settled reports whether the last call has had time to take effect.
-func (s Snapshot) settled() bool { return s.Now.Sub(s.Record.LastCall) >= s.Timing.Retry }
+// lastCallSettled reports whether the last call has had time to take effect.
+func (s Snapshot) lastCallSettled() bool { return s.Now.Sub(s.Record.LastCall) >= s.Timing.Retry }
 
 func (s Snapshot) status(reason, format string, args ...any) Status {
 	return Status{Reason: reason, Message: "TalosHost " + s.Name + " " + fmt.Sprintf(format, args...)}

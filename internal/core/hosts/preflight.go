@@ -65,7 +65,8 @@ func SubnetContaining(cluster *clusterv1.Cluster, address string) (ClusterSubnet
 	return ClusterSubnet{}, false
 }
 
-// HasServiceFamily reports whether a service subnet has the address' IP family, as the kubelet's node IP must.
+// HasServiceFamily reports whether a service subnet has the address' IP family, as the kubelet's node IP must. It is
+// true for a DNS name, whose family is unknown.
 func HasServiceFamily(cluster *clusterv1.Cluster, address string) bool {
 	ip, err := netip.ParseAddr(address)
 

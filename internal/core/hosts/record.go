@@ -82,7 +82,7 @@ func (r Record) Store(host *infrastructurev1.TalosHost) error {
 	return nil
 }
 
-// ClaimedBy returns the name of the TalosHostMachine that holds the host, or "". Its deletion waits until it no longer does.
+// ClaimedBy returns the name of the TalosHostMachine that holds the host, or "" once the host is wiped or retained.
 func (r Record) ClaimedBy() string {
 	if r.Wiped || r.Phase == infrastructurev1.HostRetained {
 		return ""

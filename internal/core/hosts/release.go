@@ -75,7 +75,7 @@ func (s Snapshot) releasing() Decision {
 		status.Message += ", but does not respond; it is retained unless it returns by " + deadline.Format(time.TimeOnly) + " UTC"
 	}
 
-	if s.Node.Mode != Member || s.Node.Busy || !s.settled() {
+	if s.Node.Mode != Member || s.Node.Busy || !s.lastCallSettled() {
 		return s.stay(status)
 	}
 
@@ -95,10 +95,10 @@ func (s Snapshot) releaseTimedOut() bool {
 	return s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout
 }
 
-// retainOnceStopped holds the Machine while its container stops. The API server outlives the Talos API, and without a
-// Machine it would look like that of another control plane.
+// retainOnceStopped retains a container host once it has had time to stop, which keeps its Machine until then. Its API
+// server outlives the Talos API, and without a Machine would look like that of another control plane.
 func (s Snapshot) retainOnceStopped() Decision {
-	if !s.settled() {
+	if !s.lastCallSettled() {
 		return s.stay(s.stopping())
 	}
 
@@ -138,7 +138,7 @@ func (s Snapshot) reset(status Status) Decision {
 	return s.call(Reset, status)
 }
 
-// WillBeReset reports whether the deletion of the host's Machine erases it, if that takes its ordinary course.
+// WillBeReset reports whether a normal deletion of the host's Machine erases the host. teardown is as in Claimant.
 func (r Record) WillBeReset(policy infrastructurev1.ReleasePolicy, teardown bool) bool {
 	s := Snapshot{Record: r, Claimant: Claimant{Machine: Deleting, Teardown: teardown}}
 	s.Spec.Release.Policy = policy
@@ -206,12 +206,12 @@ func (s Snapshot) retainedBecause(why string) Status {
 // wiped reports whether the host is unconfigured, and has nothing left that a reset was to erase.
 func (s Snapshot) wiped() bool { return s.unconfigured() && len(s.leftovers().findings) == 0 }
 
-// unconfigured reports whether the host itself is in maintenance mode, and no config is on its way.
+// unconfigured reports whether the expected host is in maintenance mode, and the last call has had time to take effect.
 func (s Snapshot) unconfigured() bool {
-	return s.Node.Mode == Maintenance && s.settled() && !s.wrongUUID().isSet()
+	return s.Node.Mode == Maintenance && s.lastCallSettled() && !s.wrongUUID().isSet()
 }
 
-// freeAfterMachine waits until Cluster API has deleted the old Node, whose name the next Machine would reuse.
+// freeAfterMachine frees a wiped host once its Machine is gone, and with it the Node, whose name the next would reuse.
 func (s Snapshot) freeAfterMachine() Decision {
 	if s.Claimant.Machine != Deleting {
 		return s.free()

@@ -30,7 +30,8 @@ var (
 	factoryInstaller = regexp.MustCompile(`^([\w.:/-]+)/(?:([a-z0-9-]+)-)?installer(-secureboot)?/([0-9a-f]{64})` + releaseTag)
 )
 
-// Stock returns the settings that yield an equivalent image. A custom image gives false and at most a version.
+// Stock returns the spec.talos settings that select an official installer image. For a custom image, it returns false,
+// and a version if the tag has one.
 func Stock(image string) (bootstrapv1.TalosSpec, bool) {
 	talos := bootstrapv1.TalosSpec{Installer: bootstrapv1.InstallerSpec{Platform: defaultPlatform}}
 
@@ -66,7 +67,7 @@ func Stock(image string) (bootstrapv1.TalosSpec, bool) {
 	return talos, true
 }
 
-// Content is Stock for an image that may also be pinned by its digest, which spec.talos cannot express.
+// Content is like Stock, but ignores a digest after the tag, which spec.talos cannot express.
 func Content(image string) (bootstrapv1.TalosSpec, bool) {
 	tagged, _, _ := strings.Cut(image, "@")
 

@@ -20,7 +20,7 @@ func (c Config) Accepts(rule rules.ID, source Source) bool { return accepts(c.pa
 
 // AcceptingPatch returns the name of a patch that can accept a finding about an object. Without a patch, it is "".
 func (c Config) AcceptingPatch(source Source) string {
-	if patches := answerable(c.patches, source); len(patches) > 0 {
+	if patches := patchesThatMayAccept(c.patches, source); len(patches) > 0 {
 		return patches[0].object.Name
 	}
 
@@ -28,11 +28,11 @@ func (c Config) AcceptingPatch(source Source) string {
 }
 
 func accepts(patches []*Patch, rule rules.ID, source Source) bool {
-	return slices.ContainsFunc(answerable(patches, source), func(patch *Patch) bool { return patch.Accepts(rule) })
+	return slices.ContainsFunc(patchesThatMayAccept(patches, source), func(patch *Patch) bool { return patch.Accepts(rule) })
 }
 
-// answerable returns the patch that a source names, or all of them for any other object.
-func answerable(patches []*Patch, source Source) []*Patch {
+// patchesThatMayAccept returns the patch that source names, or all patches if source is another kind of object.
+func patchesThatMayAccept(patches []*Patch, source Source) []*Patch {
 	if source.Kind != KindTalosConfigPatch {
 		return patches
 	}
@@ -40,7 +40,9 @@ func answerable(patches []*Patch, source Source) []*Patch {
 	return xslices.Filter(patches, func(patch *Patch) bool { return patch.object.Name == source.Name })
 }
 
-// acceptedAsRunning reports whether a patch declares that nodes already run the finding, and no node can disprove it.
+// acceptedAsRunning reports whether an enforced finding is excused because a patch declares that nodes already run it.
+// The declaration does not count if the node's running config is known, or, for a first install, unless the nodes have
+// been read and the cause applies to none of them.
 func (r *render) acceptedAsRunning(found rules.Finding, cause ObjectKey) bool {
 	switch {
 	case !found.Enforced, found.Rule == rules.DuplicateHostname, r.in.Running != nil:

@@ -77,7 +77,7 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 	return replaceKeyDocuments(in, provider)
 }
 
-// acceptCAs adds trust roots. They belong to the base, because no layer above it may touch them.
+// acceptCAs adds the user's accepted CAs and that of a rotation to the base config. No later layer may change them.
 func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 	accepted := in.Credentials.acceptedCAs
 	config := provider.RawV1Alpha1()

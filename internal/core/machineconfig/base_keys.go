@@ -47,7 +47,7 @@ func (k *keyDocuments) resolve(clusterConfig *bootstrapv1.TalosClusterConfig, se
 	return nil
 }
 
-// fault never includes an error of machinery, which may quote a key.
+// fault returns an Error about the Secret. It takes text, not machinery's error, which may quote a key.
 func (k *keyDocuments) fault(problem string) error {
 	return &Error{Reason: ReasonInvalidReference, Source: k.source, Err: fmt.Errorf("secret %q: the key %q %s", k.secret, bootstrapv1.KeyDocumentsKey, problem)}
 }
@@ -56,14 +56,14 @@ func (k *keyDocuments) fault(problem string) error {
 func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machineryconfig.Provider, error) {
 	const wrongKinds = "must hold a valid KubeEtcdEncryptionConfig, KubeServiceAccountConfig or both, and nothing else: correct it"
 
-	kept := &in.Credentials.keyDocuments
-	if kept.text == "" || !in.Machine.ControlPlane {
+	supplied := &in.Credentials.keyDocuments
+	if supplied.text == "" || !in.Machine.ControlPlane {
 		return base, nil
 	}
 
-	loaded, err := configloader.NewFromBytes([]byte(kept.text))
+	loaded, err := configloader.NewFromBytes([]byte(supplied.text))
 	if err != nil {
-		return nil, kept.fault(wrongKinds)
+		return nil, supplied.fault(wrongKinds)
 	}
 
 	documents := base.Documents()
@@ -74,18 +74,18 @@ func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machinerycon
 
 		switch typed := document.(type) {
 		case *k8s.KubeEtcdEncryptionConfigV1Alpha1:
-			hasBundleKey = strings.Contains(kept.text, cmp.Or(in.Bundle.Secrets.SecretboxEncryptionSecret, in.Bundle.Secrets.AESCBCEncryptionSecret))
+			hasBundleKey = strings.Contains(supplied.text, cmp.Or(in.Bundle.Secrets.SecretboxEncryptionSecret, in.Bundle.Secrets.AESCBCEncryptionSecret))
 			legacy.ClusterSecretboxEncryptionSecret = ""
 			legacy.ClusterAESCBCEncryptionSecret = ""
 		case *k8s.KubeServiceAccountConfigV1Alpha1:
 			hasBundleKey = bytes.Equal(bytes.TrimSpace(typed.IssuingKey().Key), bytes.TrimSpace(in.Bundle.Certs.K8sServiceAccount.Key))
 			legacy.ClusterServiceAccount = nil
 		default:
-			return nil, kept.fault(wrongKinds)
+			return nil, supplied.fault(wrongKinds)
 		}
 
 		if !hasBundleKey && !in.PlaceholderBundle {
-			return nil, kept.fault(fmt.Sprintf("has a %s without the key from the secrets bundle: restore the cluster's own document", document.Kind()))
+			return nil, supplied.fault(fmt.Sprintf("has a %s without the key from the secrets bundle: restore the cluster's own document", document.Kind()))
 		}
 
 		documents = append(slices.DeleteFunc(documents, func(each config.Document) bool { return each.Kind() == document.Kind() }), document)

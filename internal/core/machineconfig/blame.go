@@ -33,7 +33,7 @@ func (r *render) attributeAll(findings []rules.Finding) []error {
 
 	errs := make([]error, 0, maxAttributed+1)
 	for i, culprit := range r.culprits(findings[:min(len(findings), maxAttributed)], r.settledFindings) {
-		errs = append(errs, r.attribute(withTwin(findings[i], setters), culprit))
+		errs = append(errs, r.attribute(withConflictSource(findings[i], setters), culprit))
 	}
 
 	if rest := len(findings) - maxAttributed; rest > 0 {
@@ -43,7 +43,7 @@ func (r *render) attributeAll(findings []rules.Finding) []error {
 	return errs
 }
 
-// culprits replays the edits and returns, for each finding, the index of the edit after which it persists.
+// culprits replays the edits and returns, per finding, the index of the edit after which it persists, inBase or absent.
 func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []rules.Finding) []int {
 	if len(findings) == 0 {
 		return nil
@@ -78,8 +78,8 @@ func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []
 	return culprits
 }
 
-// settledFindings checks a partly merged config as if no edit followed. The conflicts that settle resolves would
-// otherwise hide Talos' own errors.
+// settledFindings checks a partly merged config after the final cleanup (settle), as if no edit followed. The conflicts
+// that the cleanup resolves would otherwise hide Talos' own errors.
 func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 	scratch := *r
 	scratch.warnings = nil
@@ -102,6 +102,7 @@ func (e edit) mayAffect(f rules.Finding) bool {
 	})
 }
 
+// attribute returns the Error for a finding, with the source of the edit at index culprit, or else the Cluster.
 func (r *render) attribute(f rules.Finding, culprit int) *Error {
 	fault := newError(ReasonValidationFailed, Source{Layer: LayerBase, Kind: KindCluster, Name: r.in.Cluster.Name}, f)
 
@@ -124,7 +125,7 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 }
 
 // narrow returns the document and field that cause a finding, by removing the culprit edit's values one at a time. If
-// that fails and the document existed before the edit, it returns the common parent of those values.
+// none does, it returns their common parent, or no field. document is returned if no single document can be named.
 func (r *render) narrow(culprit int, f rules.Finding, document string) (string, string) {
 	merged := merge.New(r.provider)
 
@@ -137,7 +138,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 		if i == culprit {
 			observe = func(change merge.Change) {
 				switch {
-				case identifies(change.Pointer):
+				case isIdentityField(change.Pointer):
 					created[change.ID] = created[change.ID] || change.Old == nil
 				case change.Op == merge.OpSet:
 					set = append(set, address{change.ID, change.Pointer})

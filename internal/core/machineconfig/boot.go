@@ -27,8 +27,8 @@ type BootNeeds struct {
 	TimeServer, DefaultTimeServer bool
 }
 
-// BootNeedsOf returns what a node with a machine config needs on a Talos release with these default images. The objects
-// of Talos' manifests are not part of it, because Talos leaves existing ones alone.
+// BootNeedsOf returns what a node with a machine config needs to boot, given the default images of its Talos release.
+// It omits the images of Talos' manifests, because Talos leaves their existing objects alone.
 func BootNeedsOf(machineConfig []byte, defaults version.Images) (BootNeeds, error) {
 	c, err := configloader.NewFromBytes(machineConfig)
 	if err != nil || c.RawV1Alpha1() == nil {

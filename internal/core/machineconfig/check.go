@@ -27,7 +27,7 @@ func (r *render) platform() bootstrapv1.Platform {
 	}
 }
 
-// addressing returns what besides the config can give the machine an address.
+// addressing reports whether the platform or a kernel argument may give the machine an address, or only the config can.
 func (r *render) addressing() rules.Addressing {
 	_, onHost := r.in.Machine.Labels[infrastructurev1.HostLabel]
 	platform := r.settings.Installer.Platform
@@ -157,7 +157,7 @@ func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	return kept
 }
 
-// findings checks a partly merged config. An error that a later edit fixes, such as a missing disk, hides no others.
+// findings checks a partly merged config exhaustively, so that an error that a later edit fixes hides no others.
 func (r *render) findings(merged *merge.Config) []rules.Finding {
 	machine := r.machine
 	machine.Exhaustive = true
@@ -166,7 +166,7 @@ func (r *render) findings(merged *merge.Config) []rules.Finding {
 	return findings
 }
 
-// describe records findings as warnings that name the object that last set the field. This is much cheaper than blame.
+// describe records findings as warnings on the object that last set each field, which is much cheaper than culprits.
 func (r *render) describe(findings []rules.Finding) {
 	if len(findings) == 0 {
 		return
@@ -175,12 +175,12 @@ func (r *render) describe(findings []rules.Finding) {
 	setters := r.setters()
 
 	for _, found := range findings {
-		r.warn(setters[address{found.Document, found.Field}], withTwin(found, setters))
+		r.warn(setters[address{found.Document, found.Field}], withConflictSource(found, setters))
 	}
 }
 
-// withTwin names the source of the field that a finding conflicts with, unless both fields have the same.
-func withTwin(found rules.Finding, setters map[address]Source) rules.Finding {
+// withConflictSource adds to a finding the source of the field that it conflicts with, unless that is its own source.
+func withConflictSource(found rules.Finding, setters map[address]Source) rules.Finding {
 	id, pointer := found.Twin()
 	if other, ok := setters[address{id, pointer}]; ok && other != setters[address{found.Document, found.Field}] {
 		found.Advice = "the other one is set in the " + other.String()

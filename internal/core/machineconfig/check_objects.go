@@ -28,7 +28,7 @@ func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []stri
 	return append(layer.warnings, registryWarnings(object, layer.contributions)...), err
 }
 
-// registryWarnings are no errors, because a patch may still correct the settings.
+// registryWarnings returns the problems of the registry settings. They only warn, because a patch may still fix them.
 func registryWarnings(object *bootstrapv1.TalosClusterConfig, contributions []contribution) []string {
 	var documents []config.Document
 

@@ -40,7 +40,7 @@ func (p *Patch) Review() (warnings []string, err error) {
 
 	report := func(found rules.Finding, each *Error) {
 		switch {
-		case filled.has(each), p.sampled(each):
+		case filled.has(each), p.sampled(each): // The finding is about a placeholder, not the real value.
 		case p.policy.Blocks(found):
 			errs = append(errs, each)
 		default:

@@ -43,7 +43,7 @@ func emptyFields(object map[string]any, parent string) []string {
 	return pointers
 }
 
-// warnOfCleared warns if the next edit overwrites a value with "". Templates write it for unset; talosctl ignores it.
+// warnOfCleared warns if the next edit overwrites a value with "". Templates write "" for unset; talosctl ignores it.
 func (r *render) warnOfCleared(merged *merge.Config, next edit) {
 	for _, pointer := range next.emptied {
 		if value, set := merged.Value(next.touches[0], pointer); set && value.Reveal() != "" {

@@ -19,8 +19,8 @@ import (
 // certificates and is about the size of a browser's CA bundle.
 const maxCertificates = 256 << 10
 
-func checkValue(name, key, value string, most int) error {
-	if err := machineconfigv1alpha1.CheckValue(value, most); err != nil {
+func checkValue(name, key, value string, maxBytes int) error {
+	if err := machineconfigv1alpha1.CheckValue(value, maxBytes); err != nil {
 		return fmt.Errorf("secret %q: the key %q %w", name, key, err)
 	}
 
@@ -29,7 +29,7 @@ func checkValue(name, key, value string, most int) error {
 
 // secretValues returns the values of the keys. Each must exist and be non-empty text within the size limit. Trailing
 // newlines, typically left by an editor or `echo`, are trimmed.
-func secretValues(secrets map[string]Object, name string, most int, keys ...string) (map[string]string, error) {
+func secretValues(secrets map[string]Object, name string, maxBytes int, keys ...string) (map[string]string, error) {
 	data, err := dataOf(secrets, name)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func secretValues(secrets map[string]Object, name string, most int, keys ...stri
 			return nil, fmt.Errorf("secret %q has an empty key %q: fill it", name, key)
 		}
 
-		if err := checkValue(name, key, text, most); err != nil {
+		if err := checkValue(name, key, text, maxBytes); err != nil {
 			return nil, err
 		}
 

@@ -36,7 +36,7 @@ func (r *render) warnOfDeletedSettings() {
 				delete(setters, from)
 			case merge.OpDelete:
 				for _, setter := range setters[at] {
-					if each.deletesFrom(setter) && !identifies(at.pointer) && !slices.Contains(reported, setter) {
+					if each.deletesFrom(setter) && !isIdentityField(at.pointer) && !slices.Contains(reported, setter) {
 						reported = append(reported, setter)
 						r.warn(setter, deletedBy(each.source, at))
 					}

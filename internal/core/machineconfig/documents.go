@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// addDocumentsEdit moves the legacy settings of the base and the system layer to their documents. A section stays while
-// a patch uses its legacy form, so that the field and the patches need not change at the same moment.
+// addDocumentsEdit adds an edit that moves legacy settings to their documents, if spec.talos.configDocuments is set. It
+// skips sections whose legacy form a patch still uses, so that the patches can be converted later.
 func (r *render) addDocumentsEdit() error {
 	config := r.in.ClusterConfig
 	if config == nil || config.Spec.Talos.ConfigDocuments == "" {

@@ -28,19 +28,19 @@ func identityOf(in *Input) (bootstrapv1.ClusterIdentity, error) {
 		return bootstrapv1.ClusterIdentity{}, clusterError(in, "spec.controlPlaneEndpoint", errors.New("host and port must be set before a machine config can be rendered"))
 	}
 
-	var kept bootstrapv1.ClusterIdentity
+	var explicit bootstrapv1.ClusterIdentity
 	if in.ClusterConfig != nil {
-		kept = in.ClusterConfig.Spec.Identity
+		explicit = in.ClusterConfig.Spec.Identity
 	}
 
 	standard := EndpointURL(endpoint)
 
-	if kept.Endpoint != "" && withPort(kept.Endpoint) != standard {
-		return kept, renderError(clusterConfigSource(LayerBase, in.ClusterConfig, "spec.identity.endpoint"), "",
+	if explicit.Endpoint != "" && withPort(explicit.Endpoint) != standard {
+		return explicit, renderError(clusterConfigSource(LayerBase, in.ClusterConfig, "spec.identity.endpoint"), "",
 			fmt.Errorf("is not a spelling of %s, the control-plane endpoint of Cluster %s: correct or remove it", standard, in.Cluster.Name))
 	}
 
-	return bootstrapv1.ClusterIdentity{Name: cmp.Or(kept.Name, in.Cluster.Name), Endpoint: cmp.Or(kept.Endpoint, standard)}, nil
+	return bootstrapv1.ClusterIdentity{Name: cmp.Or(explicit.Name, in.Cluster.Name), Endpoint: cmp.Or(explicit.Endpoint, standard)}, nil
 }
 
 // withPort returns a URL in the form of EndpointURL, or "" if it is invalid.

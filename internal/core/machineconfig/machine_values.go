@@ -81,7 +81,7 @@ func (in *Input) declaresClaim(name string) bool {
 	return slices.ContainsFunc(in.TalosConfig.Spec.AddressClaims, func(claim bootstrapv1.AddressClaim) bool { return claim.Name == name })
 }
 
-// awaits reports whether the machine lacks a value only until it has its host or its addresses.
+// awaits reports whether the named value is missing only until the machine has its host or its allocated addresses.
 func (in *Input) awaits(name string) bool {
 	if _, has := in.value(name); has || in.Machine.Kind == KindMachinePool {
 		return false
@@ -115,7 +115,7 @@ func (in *Input) whyMissing(name string) string {
 	}
 }
 
-// fill returns a field's string for the machine.
+// fill returns the text of a field with its placeholders replaced by the machine's values.
 func (in *Input) fill(field values.Field) (string, error) {
 	for _, name := range field.Names {
 		value, has := in.value(name)
@@ -149,7 +149,7 @@ type Awaited struct {
 	Value    string
 }
 
-// WithoutAwaited omits and returns the documents that wait for a value. The config is incomplete, so only validate it.
+// WithoutAwaited splits off the documents that wait for a value. What remains is incomplete, so only validate it.
 func WithoutAwaited(in Input) (Input, []Awaited) {
 	if !slices.ContainsFunc(in.Patches, func(patch *Patch) bool { return len(patch.fields) > 0 }) {
 		return in, nil
@@ -165,8 +165,8 @@ func WithoutAwaited(in Input) (Input, []Awaited) {
 			continue
 		}
 
-		left := *patch
-		left.waiting = slices.DeleteFunc(slices.Clone(patch.waiting), func(document int) bool {
+		trimmed := *patch
+		trimmed.waiting = slices.DeleteFunc(slices.Clone(patch.waiting), func(document int) bool {
 			names := namesOf(patch.fields[document])
 
 			first := slices.IndexFunc(names, in.awaits)
@@ -176,7 +176,7 @@ func WithoutAwaited(in Input) (Input, []Awaited) {
 
 			return first >= 0
 		})
-		in.Patches[at] = &left
+		in.Patches[at] = &trimmed
 	}
 
 	return in, awaited
@@ -227,7 +227,7 @@ func (p *Patch) findPlaceholders(i int) []error {
 	return errs
 }
 
-// warnOfNearMiss does not replace the text, because that would change the configs of nodes that run it.
+// warnOfNearMiss warns of text that resembles a placeholder. Replacing it would change the configs of running nodes.
 func (p *Patch) warnOfNearMiss(i int) {
 	if !p.takesValues() {
 		return

@@ -64,19 +64,19 @@ var origins = []origin{
 // originOf returns the source of a base value: an object, the secrets bundle, or the Talos defaults for the contract.
 func originOf(in *Input, id merge.ID, pointer string) Source {
 	for _, each := range origins {
-		if each.kind == id.Kind && merge.Within(pointer, each.pointer) && !identifies(pointer) {
+		if each.kind == id.Kind && merge.Within(pointer, each.pointer) && !isIdentityField(pointer) {
 			return each.source(in)
 		}
 	}
 
-	if !identifies(pointer) && rules.FromBundle(id, pointer) {
+	if !isIdentityField(pointer) && rules.FromBundle(id, pointer) {
 		return fromBundle(in)
 	}
 
 	return Source{Layer: LayerBase, Kind: KindTalos, Name: in.Contract.String(), Path: "defaults"}
 }
 
-// identifies reports whether a pointer refers to a field that only identifies its document.
-func identifies(pointer string) bool {
+// isIdentityField reports whether a pointer refers to a field that only identifies its document.
+func isIdentityField(pointer string) bool {
 	return pointer == "/apiVersion" || pointer == "/kind" || pointer == "/name" || pointer == "/version"
 }

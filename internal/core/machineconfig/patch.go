@@ -180,6 +180,7 @@ func (p *Patch) filled(i int, fill func(values.Field) (string, error)) (*machine
 	return document, errs
 }
 
+// read parses document i with its references resolved, stores it in p, and returns the errors in its content.
 func (p *Patch) read(i int, document *machineconfigv1alpha1.Document, references References) []error {
 	source := p.source(documentPath(i))
 
@@ -218,20 +219,20 @@ func (p *Patch) Objects() []ObjectKey { return p.objects }
 func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
 	var paths []string
 
-	left := *p
-	left.waiting = nil
+	trimmed := *p
+	trimmed.waiting = nil
 
 	for _, i := range p.waiting {
 		if slices.ContainsFunc(objectsOf(&p.object.Spec.Documents[i]), func(key ObjectKey) bool { return slices.Contains(objects, key) }) {
 			paths = append(paths, documentPath(i))
 		} else {
-			left.waiting = append(left.waiting, i)
+			trimmed.waiting = append(trimmed.waiting, i)
 		}
 	}
 
-	left.objects = slices.DeleteFunc(slices.Clone(p.objects), func(key ObjectKey) bool { return slices.Contains(objects, key) })
+	trimmed.objects = slices.DeleteFunc(slices.Clone(p.objects), func(key ObjectKey) bool { return slices.Contains(objects, key) })
 
-	return &left, paths
+	return &trimmed, paths
 }
 
 // Err returns an Error for each problem that prevents merging the patch, or nil.

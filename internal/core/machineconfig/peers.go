@@ -52,7 +52,7 @@ func (c Config) ExclusiveAddresses() []netip.Addr {
 	return slices.DeleteFunc(static, func(address netip.Addr) bool { return shared[address.String()] || !address.IsGlobalUnicast() })
 }
 
-// soleControlPlane is false if the Cluster's status does not tell.
+// soleControlPlane reports whether the Cluster's status shows that exactly one control-plane Machine is desired.
 func soleControlPlane(cluster *clusterv1.Cluster) bool {
 	controlPlane := cluster.Status.ControlPlane
 
@@ -115,9 +115,9 @@ func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 	})
 }
 
-// mayHaveRun reports whether machines that are gone may have run the cause of a finding before its rule existed. That
-// is assumed unless the cause applies to a joined node, which shows what it runs. No such node exists for a pool at
-// zero, a sole worker that is replaced without surge, or a MachinePool, whose instances have no TalosConfig.
+// mayHaveRun reports whether an enforced finding is excused because its rule is newer than the cluster, and machines
+// that are gone may have run its cause. That is assumed if the cause applies to no joined node, as for a pool at zero,
+// a sole worker that is replaced without surge, or a MachinePool, whose instances have no TalosConfig.
 func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
 	if !finding.Enforced || finding.Rule == rules.DuplicateHostname || !slices.Contains(r.in.NewerRules, finding.Rule) {
 		return false
@@ -130,7 +130,7 @@ func (r *render) appliesToJoinedNode(cause ObjectKey) bool {
 	isCause := func(source Source) bool { return source.Kind == cause.Kind && source.Name == cause.Name }
 
 	return slices.ContainsFunc(r.in.Joined, func(peer Peer) bool {
-		if peer.TalosConfig.Name == "" {
+		if peer.TalosConfig.Name == "" { // Without its TalosConfig, the node's inputs are unknown.
 			return false
 		}
 
@@ -147,7 +147,7 @@ func (r *render) prepareFor(peer Peer) (*render, error) {
 	return prepare(&in)
 }
 
-// configOf returns nil if the machine's config does not merge.
+// configOf returns the merged documents of another machine, or nil if they do not merge.
 func (r *render) configOf(peer Peer) []config.Document {
 	other, err := r.prepareFor(peer)
 	if err != nil {
@@ -231,7 +231,7 @@ func withoutUnresolved(in *Input) []*Patch {
 	return patches
 }
 
-// runningDocuments returns nil if there is no config, or if it has a kind that this release does not know.
+// runningDocuments parses a node's config. It returns nil if that is empty or has a kind that this release lacks.
 func runningDocuments(running []byte) []config.Document {
 	if len(running) == 0 {
 		return nil

@@ -64,7 +64,7 @@ func (r *render) onHost() bool {
 	return r.in.Machine.AwaitsHost || r.in.Machine.Labels[infrastructurev1.HostLabel] != ""
 }
 
-// warnOfUnsuitableInstaller only warns, because a machine that is already installed runs without its installer.
+// warnOfUnsuitableInstaller warns of a wrong platform or version. It is no error, as installed machines still run.
 func (r *render) warnOfUnsuitableInstaller(merged *merge.Config) {
 	if platform := r.settings.Installer.Platform; platform != "" && !isTalosPlatform(platform) {
 		r.warn(r.settings.source, rules.Finding{Rule: rules.InstallerImage, Field: "installer.platform", Err: fmt.Errorf(
@@ -106,7 +106,7 @@ func installerOf(merged *merge.Config) (address, string) {
 	return address{merge.ID{Kind: merge.LegacyKind}, "/machine/install/image"}, machine.Install().Image()
 }
 
-// isTalosPlatform accepts container, which init writes for hosts that need no installer.
+// isTalosPlatform reports whether Talos has the platform. init writes "container" for hosts that need no installer.
 func isTalosPlatform(name string) bool {
 	isCloud := slices.ContainsFunc(platforms.CloudPlatforms(), func(platform platforms.Platform) bool { return platform.Name == name })
 

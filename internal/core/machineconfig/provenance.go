@@ -132,8 +132,8 @@ func (p *Provenance) finish(merged *merge.Config) {
 	p.effective = nil
 }
 
-// addValues finds the leaves that placeholders became. A merge moves list items, and Talos normalizes some strings, so
-// a leaf is recognized by its edit, the name of its field and its content.
+// addValues records which machine values each leaf uses. A merge moves list items and Talos normalizes some strings, so
+// a leaf is matched to a placeholder by its edit, its field name and its content, not by its pointer.
 func (p *Provenance) addValues(edits []edit) {
 	fields := map[Source][]values.Field{}
 	for _, each := range edits {
@@ -151,7 +151,7 @@ func (p *Provenance) addValues(edits []edit) {
 
 func (p *Provenance) fieldsBehind(leaf *Leaf, fields []values.Field) []values.Field {
 	return xslices.Filter(fields, func(field values.Field) bool {
-		sameText := essence(field.Expand(p.in.value)) == essence(leaf.Value.Reveal())
+		sameText := normalizeText(field.Expand(p.in.value)) == normalizeText(leaf.Value.Reveal())
 
 		return sameText && fieldName(field.Pointer) == fieldName(leaf.Path)
 	})
@@ -161,7 +161,7 @@ func (p *Provenance) fieldsBehind(leaf *Leaf, fields []values.Field) []values.Fi
 func (p *Provenance) ObjectsBehind(leaf *Leaf) []ObjectKey {
 	objects := []ObjectKey{{leaf.SetBy.Kind, leaf.SetBy.Name}}
 
-	// A merge moves list items.
+	// Ignore list indexes, because a merge moves list items.
 	within := func(field string) bool {
 		return merge.Within(listIndex.ReplaceAllString(leaf.Path, ""), listIndex.ReplaceAllString(field, ""))
 	}
@@ -192,8 +192,8 @@ var listIndex = regexp.MustCompile(`/\d+\b`)
 // fieldName returns the last token of a pointer that is not an index.
 func fieldName(pointer string) string { return path.Base(strings.TrimRight(pointer, "/0123456789")) }
 
-// essence drops what Talos may write differently: case, spaces, quotes and parentheses in CEL, and zeros in IPv6.
-func essence(text string) string {
+// normalizeText drops what Talos may write differently: case, spaces, quotes and parentheses in CEL, and zeros in IPv6.
+func normalizeText(text string) string {
 	if address, err := netip.ParseAddr(text); err == nil {
 		return address.String()
 	}

@@ -19,8 +19,8 @@ var providerLabels = []string{
 	nodeLabelPrefix + "esxi-host", // Source: cluster-api-provider-vsphere, ESXiHostInfoLabel.
 }
 
-// ownLabels returns the machine's labels without the provider's. One that an earlier release put into the node's config
-// stays only while its value is current, or Talos and Cluster API would keep overwriting each other on the Node.
+// ownLabels returns the machine's labels without providerLabels. Such a label is kept only if the node's config already
+// has it with the same value: with another, Talos and Cluster API would keep overwriting each other on the Node.
 func (in *Input) ownLabels() map[string]string {
 	labels := in.Machine.Labels
 
@@ -54,9 +54,9 @@ var (
 	substitutedProviderID = regexp.MustCompile(`tinkerbell://[a-z0-9-]+/[a-z0-9.-]+`)
 )
 
-// WithProviderID returns a rendered config as the infrastructure provider would hand it to a node. The Machine's
-// provider ID may be unknown while its node boots, and is then taken from the running config. A node that runs the
-// placeholder itself keeps it.
+// WithProviderID replaces PROVIDER_ID in a rendered config with the Machine's provider ID, as Tinkerbell does. While
+// providerID is still empty, it takes the ID from the running config. Nothing is replaced if the running config has the
+// placeholder too.
 func WithProviderID(rendered, running []byte, providerID string) []byte {
 	if !bytes.Contains(rendered, providerIDPlaceholder) || bytes.Contains(running, providerIDPlaceholder) {
 		return rendered

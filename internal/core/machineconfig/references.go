@@ -209,8 +209,8 @@ func masked(err error, hidden *strings.Replacer) error {
 func (r References) replacer(patches []*Patch) *strings.Replacer {
 	var texts []string
 
-	add := func(text string, least int) {
-		if len(text) < least {
+	add := func(text string, minLength int) {
+		if len(text) < minLength {
 			return
 		}
 

@@ -357,7 +357,7 @@ func (r *render) mergeOnce() (*merge.Config, *Provenance, error) {
 	return merged, provenance, nil
 }
 
-// settle makes the changes that follow the last edit.
+// settle cleans up after the last edit: it completes legacy sections, and drops settings that Talos would reject.
 func (r *render) settle(merged *merge.Config) error {
 	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged), r.settleInstall(merged), r.settleDocuments(merged))
 }

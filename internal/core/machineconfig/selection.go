@@ -69,8 +69,8 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 	}
 }
 
-// LostClusterConfig returns an Error if a Cluster has had a TalosClusterConfig, and its current one is nil. Talos'
-// defaults would bring back Flannel and kube-proxy, and remove the registry mirrors.
+// LostClusterConfig returns an Error if a Cluster once had a TalosClusterConfig and current is nil. Rendering without
+// it would bring back Flannel and kube-proxy, and remove the registry mirrors.
 func LostClusterConfig(cluster *clusterv1.Cluster, current *bootstrapv1.TalosClusterConfig) error {
 	name, had := cluster.Annotations[bootstrapv1.ClusterConfigAnnotation]
 	if !had || current != nil {
@@ -223,7 +223,7 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 // not need Input.References. On error, which Render also reports, it still returns the patches that it could select.
 func SelectPatches(in Input) ([]*Patch, error) { return selectPatches(&in) }
 
-// selectPatches returns the patches of a machine in the order in which they apply.
+// selectPatches returns a machine's patches in the order in which they apply. Referenced ones end the Pool layer.
 func selectPatches(in *Input) ([]*Patch, error) {
 	var (
 		errs     []error

@@ -75,7 +75,8 @@ func (s *system) installerOfHost(settings talosSettings) error {
 	return nil
 }
 
-// settleInstall moves installerOfHost's image to the form in which a patch sets the disk. Talos rejects having both.
+// settleInstall resolves a config that has both machine.install and an UnattendedInstallConfig, which Talos rejects. If
+// one of them is only the image from installerOfHost, it moves that image into the other, where a patch set the disk.
 func (r *render) settleInstall(merged *merge.Config) error {
 	machine, _ := merge.Legacy(merged.Documents())
 	section := machine.MachineInstall
@@ -120,7 +121,7 @@ func (r *render) settleInstall(merged *merge.Config) error {
 var errNoInstaller = errors.New("a patch sets the install disk, but the config has no installer image, so Talos installs its default image " +
 	"without the schematic and the installer of spec.talos: set the disk in spec.install of the TalosConfig or its template")
 
-// warnOfMissingInstaller warns of an install without the cluster's installer. Adding it would change running nodes.
+// warnOfMissingInstaller warns if a patch sets a disk but no image. Adding the cluster's would change running nodes.
 func (r *render) warnOfMissingInstaller(merged *merge.Config) {
 	hasOwnInstaller := r.settings.SchematicID != "" || r.settings.Installer != bootstrapv1.InstallerSpec{}
 	isInstalled := r.platform() == bootstrapv1.PlatformContainer || r.infrastructure() == tinkerbellCluster

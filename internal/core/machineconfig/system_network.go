@@ -168,8 +168,8 @@ func (s *system) certSANs(source Source, names []string) {
 }
 
 // addEndpointSANs adds the hosts of spec.talosAPI.endpoints to the Talos API certificate of a new control-plane node,
-// so that the talosconfig works. A running node keeps those that it has, and gets no others. The edit is the last, in
-// order to repeat no patch's name.
+// so that the talosconfig works. A running node keeps only the hosts that it already has. The edit follows the patches,
+// so that it can skip names that they add.
 func (r *render) addEndpointSANs() {
 	config := r.in.ClusterConfig
 	if config == nil || len(config.Spec.TalosAPI.Endpoints) == 0 || !r.in.Machine.ControlPlane {

@@ -32,9 +32,9 @@ func (s *system) taints() {
 	}
 }
 
-// addPermanentTaints registers the Always taints. A running node keeps those that it registers with, and gets no
-// others, because Cluster API sets them on its Node. The edit follows the patches, because the API server rejects a
-// Node that has a taint twice.
+// addPermanentTaints makes a worker's kubelet register with the Machine's Always taints. A running node's config keeps
+// only those that it already has, because Cluster API sets new ones on its Node. The edit follows the patches and skips
+// their taints, because the API server rejects a Node that has a taint twice.
 func (r *render) addPermanentTaints() {
 	taints := r.in.Machine.workerTaints(clusterv1.MachineTaintPropagationAlways)
 

@@ -60,5 +60,5 @@ func (r Row) EventType() string {
 	return corev1.EventTypeWarning
 }
 
-// Prevails reports whether a person must act even while the control plane works, which cannot clear the obstacle.
+// Prevails reports whether the reason outranks the control plane's own progress, because only a person can clear it.
 func (r Row) Prevails() bool { return r.Class == NeedsUser && r.Urgency > 0 }

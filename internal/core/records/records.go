@@ -56,6 +56,7 @@ func Keep(stored, replacement *unstructured.Unstructured) {
 	keepAssignedFields(stored, replacement)
 }
 
+// merge returns given, plus the entries of stored that keeps selects and that given does not set.
 func merge(stored, given map[string]string, keeps func(key string) bool) map[string]string {
 	merged := maps.Clone(stored)
 	maps.DeleteFunc(merged, func(key, _ string) bool { return !keeps(key) })

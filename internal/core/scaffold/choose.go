@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
@@ -22,7 +24,7 @@ type Question struct {
 	Choices []string
 }
 
-// choose returns the flag's value, or else the obvious choice, or else the user's answer.
+// choose returns the value that the flag gives this host in values, or else obvious if set, or else the user's answer.
 func (h *host) choose(flag string, values map[string]string, obvious string, question Question) (string, error) {
 	question.Subject += " of host " + h.Address
 	choices := strings.Join(question.Choices, ", ")
@@ -116,12 +118,8 @@ func (h *host) diskAt(path string) infrastructurev1.HostDisk {
 	return h.Disks[slices.IndexFunc(h.Disks, func(d infrastructurev1.HostDisk) bool { return d.Path == path })]
 }
 
-func pathsOf(disks []infrastructurev1.HostDisk) (paths []string) {
-	for _, disk := range disks {
-		paths = append(paths, disk.Path)
-	}
-
-	return paths
+func pathsOf(disks []infrastructurev1.HostDisk) []string {
+	return xslices.Map(disks, func(disk infrastructurev1.HostDisk) string { return disk.Path })
 }
 
 // diskSelector identifies one disk of a host by a field of Talos' disk object.
@@ -130,7 +128,7 @@ type diskSelector struct{ Field, Value string }
 // Expression returns the selector in CEL.
 func (s diskSelector) Expression() string { return fmt.Sprintf("disk.%s == %q", s.Field, s.Value) }
 
-// selectorFor prefers a unique serial number, WWID or bus path, because device paths can change at boot.
+// selectorFor returns a selector for a disk: a unique serial, WWID or bus path, or else its path, which can change.
 func (h *host) selectorFor(path string) *diskSelector {
 	identifiers := func(d infrastructurev1.HostDisk) []diskSelector {
 		selectors := []diskSelector{{"serial", d.Serial}, {"wwid", d.WWID}}
@@ -157,6 +155,7 @@ func (h *host) selectorFor(path string) *diskSelector {
 	return &diskSelector{"dev_path", path}
 }
 
+// chooseLink picks the link for the virtual IP of a control-plane host, among those whose subnet contains it.
 func (h *host) chooseLink() (err error) {
 	vip := h.Cluster.VIP
 	if !h.ControlPlane || !vip.IsValid() {

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// checkKeySource rejects a key that Talos would fail to derive only after it has erased the disk.
+// checkKeySource rejects node-id encryption without a real UUID. Talos would fail only after erasing the disk.
 func (c *cluster) checkKeySource(found []Host) error {
 	for _, h := range found {
 		if c.Encryption == bootstrapv1.StorageEncryptionKeyNodeID && hosts.IsPlaceholderUUID(h.SystemUUID) {
@@ -32,18 +34,13 @@ func (h Host) sharesUUID(found []Host) bool {
 
 // Warning returns what the user should know about the identity of the hosts, or "".
 func Warning(found []Host) string {
-	var sharing []string
-
-	for _, h := range found {
-		if h.sharesUUID(found) {
-			sharing = append(sharing, h.Address)
-		}
-	}
+	sharing := xslices.Filter(found, func(h Host) bool { return h.sharesUUID(found) })
 
 	if len(sharing) == 0 {
 		return ""
 	}
 
-	return "hosts " + prose.Names(sharing) + " do not have system UUIDs of their own, so Ichor cannot notice if they swap addresses. " +
+	return "hosts " + prose.Names(xslices.Map(sharing, func(h Host) string { return h.Address })) +
+		" do not have system UUIDs of their own, so Ichor cannot notice if they swap addresses. " +
 		"Check that no machine is listed by two addresses."
 }

@@ -236,7 +236,8 @@ func (c *cluster) chooseVersions(found []Host) error {
 	return nil
 }
 
-// defaultTalos returns the newest good patch release, if all hosts install it anyway. A pre-release counts as chosen.
+// defaultTalos returns the recommended patch release of the booted minor version. It returns booted itself if that is
+// newer or a pre-release, or if a host is already installed.
 func defaultTalos(found []Host, booted version.Talos) version.Talos {
 	good := version.Recommended(booted.Minor())
 	if slices.ContainsFunc(found, keepsItsTalos) || booted.PreRelease() || good.Compare(booted) < 0 {
@@ -248,7 +249,7 @@ func defaultTalos(found []Host, booted version.Talos) version.Talos {
 
 func keepsItsTalos(h Host) bool { return h.InContainer() || slices.ContainsFunc(h.Disks, isSystemDisk) }
 
-// chooseBootVersion considers only the hosts that keep their version. The others install the target directly.
+// chooseBootVersion sets BootVersion to the oldest Talos on an installed host or a container, unless that is target.
 func (c *cluster) chooseBootVersion(found []Host, running []version.Talos, target version.Talos) error {
 	oldest := target
 
@@ -296,8 +297,8 @@ func (c *cluster) planHosts(found []Host) ([]host, error) {
 	return planned, errors.Join(errs...)
 }
 
-// HasSpareStorage reports whether a volume with Longhorn's default of three replicas can be evacuated from a node.
+// HasSpareStorage reports whether there are more storage nodes than Longhorn's three replicas, so one can be evacuated.
 func (c *cluster) HasSpareStorage() bool { return cmp.Or(c.Workers, c.ControlPlanes) > 3 }
 
-// HostLabel is for the templates.
+// HostLabel returns the key of the label that names a Machine's TalosHost, for the templates.
 func (host) HostLabel() string { return infrastructurev1.HostLabel }

@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// chooseSchematic keeps the schematic that the hosts booted, which may hold the drivers that they need.
+// chooseSchematic starts from the schematic that the hosts booted, which may hold their drivers, and adds extensions.
 func (c *cluster) chooseSchematic(found []Host) error {
 	if err := c.checkImages(found); err != nil {
 		return err
@@ -52,8 +52,8 @@ func (c *cluster) chooseSchematic(found []Host) error {
 	return nil
 }
 
-// checkImages rejects hosts that one installer cannot serve: --extension replaces only the extensions of a schematic,
-// and an image without a schematic does not tell the installer about its own.
+// checkImages rejects hosts that one installer cannot serve: those whose schematics differ in more than extensions, and
+// those whose extensions come from no schematic, unless --extension lists them.
 func (c *cluster) checkImages(found []Host) error {
 	withoutExtensions := func(h Host) string {
 		parsed, _ := schematic.Parse(h.SchematicID, h.SchematicYAML)

@@ -22,7 +22,7 @@ type Cluster struct {
 	Cached bool
 }
 
-// With returns the cluster with other systems. Without Longhorn, the Nodes are those of the source.
+// With returns c with Others set. Without Longhorn, which otherwise supplies the Nodes, it reads them from source.
 func (c Cluster) With(others Systems, source Source) Cluster {
 	c.Others = others
 

@@ -118,6 +118,7 @@ type deletionQueue struct {
 
 func (q *deletionQueue) guards(d Deletion) Systems { return q.Guards(d.Request.Policy) }
 
+// next decides on one deletion, given the lease entries that it and the earlier deletions hold.
 func (q *deletionQueue) next(d Deletion) DeletionDecision {
 	if why := q.exemption(d); why != "" {
 		return DeletionDecision{Action: ActionAllowTermination, Reason: controlplanev1.StorageEvacuatedReason, Message: why}
@@ -153,7 +154,7 @@ func (q *deletionQueue) next(d Deletion) DeletionDecision {
 	return decision
 }
 
-// advances is false for an action that waits, or that repeats one that has already taken effect.
+// advances reports whether an action is a new step, rather than a wait or the repeat of one that has taken effect.
 func (q *deletionQueue) advances(d Deletion, action DeletionAction) bool {
 	switch action {
 	case ActionWait:
@@ -167,6 +168,7 @@ func (q *deletionQueue) advances(d Deletion, action DeletionAction) bool {
 	}
 }
 
+// exemption returns why a deletion needs no storage check, or "" if it needs one.
 func (q *deletionQueue) exemption(d Deletion) string {
 	switch {
 	case d.Request.Node == "" && (!d.MayHaveNode || q.NodesKnown):
@@ -180,12 +182,12 @@ func (q *deletionQueue) exemption(d Deletion) string {
 	return "Longhorn is not installed"
 }
 
-// disrupts is false for a node that is already down and for a worker without data. Those do not queue.
+// disrupts reports whether a deletion needs the lease: its node is up, and is a control-plane node or has data.
 func (q *deletionQueue) disrupts(d Deletion) bool {
 	return q.reachable(d.Request.Node) && (d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
 }
 
-// exhausted reports whether the lease has no capacity left for the deletion.
+// exhausted reports whether the lease has no room for d. A control-plane node without data needs only that role's slot.
 func (q *deletionQueue) exhausted(d Deletion) bool {
 	used := 0
 
@@ -202,8 +204,8 @@ func (q *deletionQueue) exhausted(d Deletion) bool {
 	return used >= d.Request.Policy.MaxConcurrentDisruptions && (!d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
 }
 
-// blocked decides on a blocked deletion. It checks again without other disruptions, and queues it if they are the
-// cause.
+// blocked decides on a deletion whose data cannot be moved. It queues the deletion if only other disruptions are the
+// cause, and otherwise reports the obstacle.
 func (q *deletionQueue) blocked(d Deletion) DeletionDecision {
 	switch alone := q.guards(d).Delete(d.Request); {
 	case alone.Eviction != EvictionInfeasible, q.awaitsEvacuation(d, alone):
@@ -263,8 +265,8 @@ func (q *deletionQueue) proceed(d Deletion, verdict Verdict) DeletionDecision {
 	return decision
 }
 
-// Hold returns the StorageEvacuated condition of a deleted Machine that storage holds, or nil. The condition alone does
-// not show that, because it keeps its last value once the hooks are removed by hand, or the checks are turned off.
+// Hold returns the StorageEvacuated condition if storage blocks the Machine's deletion, or nil. It also requires the
+// hook, because the condition keeps its last value after the hooks are removed by hand or the checks are turned off.
 func Hold(machine *clusterv1.Machine) *metav1.Condition {
 	c := meta.FindStatusCondition(machine.Status.Conditions, controlplanev1.MachineStorageEvacuatedCondition)
 	if c == nil || c.Status == metav1.ConditionTrue || !metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation) {

@@ -40,7 +40,7 @@ func (s Systems) Reboot(request Request) Verdict { return s.ask(System.Reboot, r
 // Repair implements System.
 func (s Systems) Repair(request Request) Verdict { return s.ask(System.Repair, request) }
 
-// Delete asks no system about a machine that is gone. Holding it would save no data, and block its replacement.
+// Delete implements System. It permits a machine that is gone: waiting would save no data, and block its replacement.
 func (s Systems) Delete(request Request) Verdict {
 	if !request.Gone {
 		return s.ask(System.Delete, request)

@@ -161,7 +161,7 @@ func (v Verdict) OK() bool { return v.Result == ResultOK }
 // MayStart reports whether an operation may begin: the verdict is ok, or eviction can make it so.
 func (v Verdict) MayStart() bool { return v.OK() || v.Eviction == EvictionFeasible }
 
-// Immovable returns the verdict of a system whose data Ichor cannot evict.
+// Immovable marks eviction as infeasible unless the verdict is ok. It is for systems whose data Ichor cannot move.
 func (v Verdict) Immovable() Verdict {
 	if !v.OK() {
 		v.Eviction = EvictionInfeasible

@@ -154,21 +154,21 @@ func setGrowth(spec *block.ProvisioningSpec, volume bootstrapv1.StorageVolume) e
 
 // checkSizes rejects sizes that parse but are invalid for a partition.
 func checkSizes(volume bootstrapv1.StorageVolume, spec block.ProvisioningSpec) error {
-	least := spec.ProvisioningMinSize
-	most := spec.ProvisioningMaxSize
-	share, relative := most.RelativeValue()
-	greatest := most.Value()
+	minSize := spec.ProvisioningMinSize
+	maxSize := spec.ProvisioningMaxSize
+	share, relative := maxSize.RelativeValue()
+	maxValue := maxSize.Value()
 
 	if relative {
-		greatest = share
+		maxValue = share
 	}
 
 	switch {
-	case volume.MinSize != "" && (least.IsNegative() || least.Value() == 0):
+	case volume.MinSize != "" && (minSize.IsNegative() || minSize.Value() == 0):
 		return volumeError("minSize", "%q: %s", volume.MinSize, sizes)
-	case volume.MaxSize != "" && (most.IsNegative() || greatest == 0):
+	case volume.MaxSize != "" && (maxSize.IsNegative() || maxValue == 0):
 		return volumeError("maxSize", "%q: %s", volume.MaxSize, sizeOrShareRule)
-	case !relative && volume.MaxSize != "" && least.Value() > greatest:
+	case !relative && volume.MaxSize != "" && minSize.Value() > maxValue:
 		return volumeError("minSize", "%s is more than maxSize %s", volume.MinSize, volume.MaxSize)
 	}
 

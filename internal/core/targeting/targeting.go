@@ -51,7 +51,7 @@ func Machine(target bootstrapv1.MachineTargeting, machineLabels map[string]strin
 // Matcher reports whether a selector matches some labels, or why it is invalid.
 type Matcher func(map[string]string) (bool, error)
 
-// Machines is Machine for many machines. Parsing a selector takes far longer than matching it.
+// Machines returns a reusable form of Machine, which parses the selector only once. Parsing is the slow part.
 func Machines(target bootstrapv1.MachineTargeting) Matcher {
 	return matcher("machineSelector", cmp.Or(target.MachineSelector, &metav1.LabelSelector{}))
 }

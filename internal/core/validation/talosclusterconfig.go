@@ -84,7 +84,7 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	}
 }
 
-// bootVersion only warns if new Machines could not reach the desired version, so that existing ones still upgrade.
+// bootVersion warns if new Machines could not upgrade to desired. An error would block the upgrade of existing ones.
 func (r *Report) bootVersion(path *field.Path, bootVersion, desired string, spec *bootstrapv1.TalosSpec) {
 	boot := r.talosVersion(path, bootVersion, spec)
 

@@ -57,7 +57,7 @@ func TalosControlPlaneTemplate(object *controlplanev1.TalosControlPlaneTemplate)
 
 // kubernetes rejects a version that no Talos release compatible with the contract supports. The actual Talos version is
 // set in another object and may be newer than the contract.
-func (r *Report) kubernetes(path *field.Path, text, format string) {
+func (r *Report) kubernetes(path *field.Path, text, configContract string) {
 	kubernetes, err := version.ParseKubernetes(text)
 	if err != nil {
 		r.fail(path, err.Error())
@@ -66,7 +66,7 @@ func (r *Report) kubernetes(path *field.Path, text, format string) {
 	}
 
 	// An invalid contract is reported on its own field. The zero value is older than every contract.
-	contract, _ := version.ParseContract(format)
+	contract, _ := version.ParseContract(configContract)
 
 	if err := version.CheckKubernetesOfAny(contract, kubernetes); err != nil {
 		r.fail(path, err.Error())

@@ -69,7 +69,7 @@ func unknownField(p *plan, name string) error {
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "apiVersion" || name == "kind" })
 	slices.Sort(names)
 
-	if len(names) > 12 {
+	if len(names) > 12 { // too many to list in a message
 		return &UnknownFieldError{}
 	}
 

@@ -40,7 +40,7 @@ func Build(docs ...config.Document) (*Patch, error) {
 	return patch, nil
 }
 
-// presenceOf records the non-zero parts of a Go value as explicitly set.
+// presenceOf returns the non-zero parts of a Go value, which count as explicitly set, or nil if it has none.
 func presenceOf(v reflect.Value, p *plan) *presence {
 	switch p.shape {
 	case shapePointer:
@@ -48,7 +48,7 @@ func presenceOf(v reflect.Value, p *plan) *presence {
 			return nil
 		}
 
-		// Any other pointer is explicitly set.
+		// A non-nil pointer counts as set, even if it points to a zero value.
 		return cmp.Or(presenceOf(v.Elem(), p.elem), wholeValue)
 	case shapeStruct:
 		return structPresence(v, p)

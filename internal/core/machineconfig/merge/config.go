@@ -65,7 +65,7 @@ func New(base coreconfig.Provider) *Config {
 	return c
 }
 
-// prepare computes the document's plan lazily, because only modified documents need one.
+// prepare sets the document's root and merge plan on first use, because only modified documents need them.
 func (d *document) prepare() error {
 	if d.plan != nil {
 		return nil

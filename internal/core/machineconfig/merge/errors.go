@@ -66,6 +66,7 @@ func (e *fieldError) pointer() string {
 	return JoinPointer(tokens)
 }
 
+// atField prepends a token to the path of an error's field. It returns nil for a nil error.
 func atField(token string, err error) error {
 	if err == nil {
 		return nil

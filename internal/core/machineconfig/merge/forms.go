@@ -53,9 +53,9 @@ func wrongValue(t reflect.Type, text string, err error) error {
 
 	switch {
 	case len(names) > 0 && strings.HasSuffix(text, "(0)"): // the encoder's output for an unset enum
-		return fmt.Errorf("missing value: want %s", choice(names))
+		return fmt.Errorf("missing value: want %s", formatChoices(names))
 	case len(names) > 0:
-		return fmt.Errorf("invalid value %q: want %s%s", text, choice(names), suggestion(names, text))
+		return fmt.Errorf("invalid value %q: want %s%s", text, formatChoices(names), suggestion(names, text))
 	case t == reflect.TypeFor[network.PortRange]() && isNumber(text):
 		return fmt.Errorf("invalid value %q: a single port is a number: write %s without quotes", text, text)
 	case forms[t] == formPrefix && isAddress(text):
@@ -148,8 +148,8 @@ func findEnumNames(t reflect.Type) []string {
 	return names
 }
 
-// choice formats a list of allowed values, quoting those that YAML would parse as booleans.
-func choice(names []string) string {
+// formatChoices formats a list of allowed values, quoting those that YAML would parse as booleans.
+func formatChoices(names []string) string {
 	shown := make([]string, len(names))
 	for i, name := range names {
 		if shown[i] = name; isBoolean(name) {
@@ -175,7 +175,7 @@ func suggestion(names []string, text string) string {
 	case slices.ContainsFunc(names, isBoolean) && (text == "true" || text == "false"):
 		return " (quoted, so that YAML does not read it as a boolean)"
 	case near != "" && len(names) > 1:
-		return fmt.Sprintf("; did you mean %s?", choice([]string{near}))
+		return fmt.Sprintf("; did you mean %s?", formatChoices([]string{near}))
 	default:
 		return ""
 	}

@@ -165,6 +165,7 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 	}
 }
 
+// scalar adds the leaf of a scalar. With f.items, a list-valued argument gets one leaf per item, and at least one.
 func (f *flattener) scalar(v reflect.Value, p *plan, secrets *secretNode) {
 	text := p.print(v)
 

@@ -96,6 +96,7 @@ func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 	return doc, nil
 }
 
+// read fills d from YAML: its deletions, the fields that are set, and the document, decoded into a clone of empty.
 func (d *patchDocument) read(node *yaml.Node, empty config.Document) error {
 	var err error
 

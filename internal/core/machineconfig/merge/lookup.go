@@ -45,7 +45,7 @@ func Legacy(documents []config.Document) (*v1alpha1.MachineConfig, *v1alpha1.Clu
 	return orEmpty(document.MachineConfig), orEmpty(document.ClusterConfig)
 }
 
-// orEmpty allocates only for a missing section, unlike cmp.Or. A render calls Legacy dozens of times.
+// orEmpty returns section, or a new one if it is nil. cmp.Or would always allocate, and a render calls Legacy often.
 func orEmpty[T any](section *T) *T {
 	if section == nil {
 		return new(T)
@@ -99,7 +99,7 @@ func IsFreeForm(document config.Document, path []string) bool {
 // IsMap reports whether the field at the path has keys of the user's choice, such as labels.
 func IsMap(document config.Document, path []string) bool { return shapeAt(document, path) == shapeMap }
 
-// shapeAt returns shapeScalar for a path that the kind does not have.
+// shapeAt returns the shape of the field at a path, or shapeScalar if the kind has no such field.
 func shapeAt(document config.Document, path []string) shape {
 	p, err := planFor(reflect.TypeOf(document).Elem())
 	if p = p.descend(path); err != nil || p == nil {

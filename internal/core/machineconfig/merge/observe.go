@@ -95,6 +95,7 @@ func (r *recorder) removed(index, length int) {
 	}
 }
 
+// marked reports whether the value at pointer, or one of its ancestors, was set as a whole.
 func (r *recorder) marked(pointer string) bool {
 	if len(r.marks) == 0 {
 		return false

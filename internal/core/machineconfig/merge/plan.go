@@ -227,6 +227,7 @@ func (p *plan) addByteFields(names [][2]string) error {
 	return nil
 }
 
+// addParts sets the plan's shape from the kind of its type, and builds the plans of its elements or fields.
 func (p *plan) addParts(outer []reflect.Type) (err error) {
 	t := p.typ
 

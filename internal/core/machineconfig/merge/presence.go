@@ -56,6 +56,7 @@ type reader struct {
 	depth int
 }
 
+// at adds the line of a node to an error.
 func at(node *yaml.Node, err error) error { return &fieldError{line: node.Line, err: err} }
 
 // unaliased returns the node that an alias refers to, and any other node as it is.
@@ -76,7 +77,7 @@ func (r *reader) enter(node *yaml.Node) (*yaml.Node, error) {
 	return node, nil
 }
 
-// read returns nil for a null, which sets nothing.
+// read returns the parts of a node that are explicitly set, checking them against p. It returns nil for a null.
 func (r *reader) read(node *yaml.Node, p *plan) (*presence, error) {
 	node, err := r.enter(node)
 	if err != nil {
@@ -149,6 +150,7 @@ func (r *reader) pairs(node *yaml.Node, visit func(key, value *yaml.Node) error)
 	return nil
 }
 
+// mergedPairs visits the entries that a YAML merge key (<<) brings in, except those whose keys are already in seen.
 func (r *reader) mergedPairs(node *yaml.Node, seen map[string]struct{}, visit func(key, value *yaml.Node) error) error {
 	node, err := r.enter(node)
 	if err != nil {
@@ -264,7 +266,7 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*presence, error) {
 	return s, nil
 }
 
-// readFreeForm handles values that machinery cannot copy. It rejects non-string keys and reads timestamps as strings.
+// readFreeForm checks an untyped map for what machinery cannot copy: it rejects non-string keys and retags timestamps.
 func (r *reader) readFreeForm(node *yaml.Node) (*presence, error) {
 	if node.Kind != yaml.MappingNode {
 		return nil, at(node, fmt.Errorf("want a map, found %s", describeNode(node)))

@@ -52,6 +52,7 @@ func Redactor(config []byte, values ...string) (func(string) string, error) {
 	return func(text string) string { return maskByShape(replacer.Replace(text)) }, nil
 }
 
+// maskByShape masks what looks like a secret: the user info of URLs, and long words with a digit.
 func maskByShape(text string) string {
 	text = userInfo.ReplaceAllString(text, "://"+Mask+"@")
 
@@ -90,7 +91,7 @@ func spellings(value string) []string {
 	return all
 }
 
-// Masker returns a replacer that masks the texts. The longest go first, so that no part leaves the rest readable.
+// Masker returns a replacer that masks the texts, longest first, so that no text is masked only in part.
 func Masker(texts []string) *strings.Replacer {
 	slices.SortFunc(texts, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
 

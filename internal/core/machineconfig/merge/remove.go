@@ -74,6 +74,7 @@ func (r *remover) remove(v reflect.Value, p *plan, tokens []string) bool {
 	return false
 }
 
+// removeField is remove for a struct. With a selector, the last token names a list to search, not the target itself.
 func (r *remover) removeField(v reflect.Value, p *plan, tokens []string) bool {
 	if len(tokens) == 0 {
 		return false
@@ -123,7 +124,7 @@ func (r *remover) removeEntry(v reflect.Value, p *plan, tokens []string) bool {
 	r.rec.push(tokens[0])
 	defer r.rec.pop()
 
-	changed := reflect.New(p.elem.typ).Elem()
+	changed := reflect.New(p.elem.typ).Elem() // A map value is not addressable, so edit a copy.
 	changed.Set(old)
 
 	if !r.remove(changed, p.elem, tokens[1:]) {
@@ -140,7 +141,7 @@ func (r *remover) removeItem(v reflect.Value, p *plan, tokens []string) bool {
 
 	switch {
 	case len(tokens) == 0 && r.key != "":
-		i = selected(v, p, r.key, r.value)
+		i = indexByField(v, p, r.key, r.value)
 	case len(tokens) > 0:
 		i = itemAt(v, p, tokens[0])
 	}
@@ -170,8 +171,8 @@ func (r *remover) endsAtElement(tokens []string) bool {
 	return len(tokens) == 0 || (len(tokens) == 1 && r.key == "")
 }
 
-// selected finds the element of a list whose field has the printed value.
-func selected(list reflect.Value, p *plan, key, value string) int {
+// indexByField returns the index of the list element whose field key prints as value, or -1.
+func indexByField(list reflect.Value, p *plan, key, value string) int {
 	f := p.elem.target().field(key)
 	if f == nil {
 		return -1
@@ -211,7 +212,7 @@ func printed(v reflect.Value, p *plan) (string, bool) {
 func itemAt(list reflect.Value, p *plan, token string) int {
 	if p.list != nil {
 		for _, key := range p.list.keys {
-			if i := selected(list, p, key, token); i >= 0 {
+			if i := indexByField(list, p, key, token); i >= 0 {
 				return i
 			}
 		}
@@ -228,7 +229,7 @@ func itemAt(list reflect.Value, p *plan, token string) int {
 	}
 
 	if key, value := splitFieldSelector(token); element.field(key) != nil {
-		return selected(list, p, key, value)
+		return indexByField(list, p, key, value)
 	}
 
 	if element.shape == shapeScalar {
@@ -241,7 +242,7 @@ func itemAt(list reflect.Value, p *plan, token string) int {
 
 	for i := range element.fields {
 		if element.fields[i].plan.shape == shapeScalar {
-			return selected(list, p, element.fields[i].name, token)
+			return indexByField(list, p, element.fields[i].name, token)
 		}
 	}
 

@@ -4,8 +4,8 @@ package merge
 
 import "reflect"
 
-// Reuse takes over the encoding, and the result of DecodeReached, of each document that is the same in previous, which
-// may be nil. The machines of a cluster differ in few documents, and YAML causes most allocations of a render.
+// Reuse copies the cached encoding and DecodeReached result of each document that is equal in previous, which may be
+// nil. The machines of a cluster differ in few documents, and YAML causes most allocations of a render.
 func (c *Config) Reuse(previous *Config) {
 	if previous == nil {
 		return

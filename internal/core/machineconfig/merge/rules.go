@@ -122,7 +122,7 @@ func (m *merging) mergeEntry(dst, key, value reflect.Value, elem *plan, s *prese
 		return nil
 	}
 
-	merged := reflect.New(elem.typ).Elem()
+	merged := reflect.New(elem.typ).Elem() // A map value is not addressable, so merge into a copy.
 	merged.Set(old)
 
 	if err := m.merge(merged, value, elem, s, false); err != nil {
@@ -192,6 +192,7 @@ func (s *presence) item(i int) *presence {
 	return wholeValue
 }
 
+// find returns the index of the list element with the same key as item, or -1. Only item's first set key is compared.
 func (r *listRule) find(list, item reflect.Value, p *plan) int {
 	sp := p.target()
 

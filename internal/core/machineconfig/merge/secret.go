@@ -50,7 +50,7 @@ func (n *secretNode) child(name string) *secretNode {
 func (n *secretNode) element(key string) *secretNode {
 	if n != nil {
 		if n == namedLeaf && (key == "kind" || key == "apiVersion") {
-			return nil
+			return nil // These only give the type of an object that has a credential-like name.
 		}
 
 		if n.secret {
@@ -218,6 +218,7 @@ func fill(v reflect.Value, p *plan) {
 	}
 }
 
+// fillScalar sets a placeholder. A URL gets a join token, which is the only part of it that Talos redacts.
 func fillScalar(v reflect.Value, p *plan) {
 	u := &url.URL{Scheme: "https", Host: filling, RawQuery: "jointoken=" + filling}
 

@@ -42,7 +42,7 @@ func cutAtAny(text, characters string) string {
 	return text
 }
 
-// firstWord strips the text that follows a URL.
+// firstWord returns the text up to the first white space, quote or angle bracket, where a URL ends.
 func firstWord(text string) string { return cutAtAny(text, " \t\r\n\"'<>`") }
 
 // hasUser reports whether the part of a URL after the scheme has user info.
@@ -66,7 +66,8 @@ func hasPassword(text string) bool {
 
 func authorityOf(text string) string { return cutAtAny(text, "/?#") }
 
-// slashInPassword detects a password with an unescaped character that ends the URL authority in an invalid port.
+// slashInPassword reports whether a URL such as user:pa/ss@host has a password. Its "/", "?" or "#" cuts the authority
+// short, which leaves an invalid port.
 func slashInPassword(authority, rest string) bool {
 	name, port, ok := strings.Cut(authority, ":")
 	if !ok || strings.HasPrefix(name, "[") {

@@ -68,7 +68,7 @@ func DropControlPlaneDocuments(merged *merge.Config) error {
 	return errors.Join(errs...)
 }
 
-// legacyOf returns the legacy document, which is encoded first.
+// legacyOf returns the YAML of the legacy document, which comes first in an encoded config.
 func legacyOf(merged *merge.Config) (*yaml.Node, error) {
 	var root yaml.Node
 
@@ -84,6 +84,8 @@ func legacyOf(merged *merge.Config) (*yaml.Node, error) {
 	return root.Content[0], nil
 }
 
+// impliedFor returns the YAML documents that spell out the defaults which Talos assumes for the legacy section. It
+// returns "" if there are none, or if the config already has the section's document.
 func (s Section) impliedFor(merged *merge.Config, legacy *yaml.Node, controlPlane bool) string {
 	hasDocument := slices.ContainsFunc(merged.Documents(), func(each config.Document) bool { return merge.IDOf(each) == idOf(s.kind) })
 
@@ -103,7 +105,7 @@ func (s Section) hasRequired(legacy *yaml.Node) bool {
 	return !slices.ContainsFunc(s.fields, func(each field) bool { return each.required && yamlsyntax.Find(legacy, each.from) == nil })
 }
 
-// replace replaces the legacy section with its documents.
+// replace applies the implied and the moved documents and deletions to merged, and then deletes the legacy section.
 func (s Section) replace(merged *merge.Config, implied string, moved Moved, observer merge.Observer) error {
 	var errs []error
 

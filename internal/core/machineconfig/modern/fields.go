@@ -51,12 +51,12 @@ func (f field) withSpec(spec string) field {
 // mover writes the equivalent of a value, and reports whether there is one. kind is that of the section.
 type mover func(value *yaml.Node, kind string, out *Moved) bool
 
-// always accepts only the value that the document implies.
+// always returns a mover that writes nothing, and accepts only the value that the new document implies.
 func always(implied string) mover {
 	return func(value *yaml.Node, _ string, _ *Moved) bool { return value.Value == implied }
 }
 
-// deletes turns one value into a deletion, and accepts the value that the document implies.
+// deletes returns a mover that turns the value when into the deletion of pointer in kind, and accepts implied as it is.
 func deletes(when, kind, pointer, implied string) mover {
 	return func(value *yaml.Node, _ string, out *Moved) bool {
 		if value.Value == when {
@@ -67,6 +67,7 @@ func deletes(when, kind, pointer, implied string) mover {
 	}
 }
 
+// enabledUnless returns the field that turns a legacy "disabled" setting into its negation, /enabled.
 func enabledUnless(disabled string) field {
 	return field{from: disabled, to: "/enabled", move: func(value *yaml.Node, kind string, out *Moved) bool {
 		var off bool
@@ -78,7 +79,7 @@ func enabledUnless(disabled string) field {
 	}}
 }
 
-// eachItem makes a document of each item of a list. nameField has its name, and renamed the new names of other fields.
+// eachItem returns a mover that makes a document of each list item, named by nameField. renamed maps old to new keys.
 func eachItem(kind, nameField string, renamed map[string]string) mover {
 	return func(list *yaml.Node, _ string, out *Moved) bool {
 		for _, item := range list.Content {
@@ -144,7 +145,7 @@ func mirrors(registries *yaml.Node, _ string, out *Moved) bool {
 	return registries.Kind == yaml.MappingNode
 }
 
-// wrapped returns a list of mappings that each have one item of a list.
+// wrapped returns a list in which each item of list is wrapped in a mapping, at pointer.
 func wrapped(list *yaml.Node, pointer string) *yaml.Node {
 	result := &yaml.Node{Kind: yaml.SequenceNode}
 

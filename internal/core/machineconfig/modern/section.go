@@ -158,7 +158,7 @@ func (s Section) TakeDeletion(deleted string, out *Moved) error {
 }
 
 // Guard adds the section's main document to a patch with deletions, so that Talos rejects a config that still has the
-// legacy section. There the deletions would silently do nothing, and bring back a setting such as Flannel.
+// legacy section. In such a config the deletions would silently miss, and a setting such as Flannel would come back.
 func (s Section) Guard(out *Moved) {
 	if len(out.Deletions) > 0 {
 		out.document(s.kind)

@@ -151,8 +151,8 @@ var kubernetesSections = []Section{
 		from: "/cluster/inlineManifests", kind: "KubeInlineManifestConfig", advice: "a KubeInlineManifestConfig for each manifest",
 		move: eachItem("KubeInlineManifestConfig", "name", map[string]string{"contents": "manifest", "contentsFrom": "manifestFrom"}),
 	}}},
-	byHand("extra manifests", field{from: "/cluster/extraManifests", kind: "KubeExternalManifestConfig", advice: "a KubeExternalManifestConfig for each manifest"}),
-	byHand("static pods", field{from: "/machine/pods", kind: "KubeStaticPodConfig", to: "/pod", advice: "a KubeStaticPodConfig for each pod"}),
+	manualSection("extra manifests", field{from: "/cluster/extraManifests", kind: "KubeExternalManifestConfig", advice: "a KubeExternalManifestConfig for each manifest"}),
+	manualSection("static pods", field{from: "/machine/pods", kind: "KubeStaticPodConfig", to: "/pod", advice: "a KubeStaticPodConfig for each pod"}),
 }
 
 var hostSections = []Section{
@@ -204,10 +204,10 @@ var hostSections = []Section{
 	}}},
 
 	// These have documents with another structure or other defaults.
-	byHand("registry credentials", field{
+	manualSection("registry credentials", field{
 		from: "/machine/registries/config", kind: "RegistryAuthConfig", spec: "registries", advice: "RegistryAuthConfig and RegistryTLSConfig for each registry",
 	}),
-	byHand("links", field{from: "/machine/network/interfaces", kind: "LinkConfig", advice: "LinkConfig, BondConfig, VLANConfig and related kinds"}),
+	manualSection("links", field{from: "/machine/network/interfaces", kind: "LinkConfig", advice: "LinkConfig, BondConfig, VLANConfig and related kinds"}),
 	{Name: "install", root: "/machine/install", hints: []field{{
 		from: "/machine/install", kind: "UnattendedInstallConfig",
 		advice: "spec.install of the TalosConfig, or UnattendedInstallConfig (installer, provisioning)",
@@ -219,8 +219,8 @@ var hostSections = []Section{
 	}},
 }
 
-// byHand returns the section of a setting that Talos combines with its documents, and that only the user can move.
-func byHand(name string, hint field) Section {
+// manualSection returns a section that Talos combines with its documents, and that only the user can move.
+func manualSection(name string, hint field) Section {
 	return Section{Name: name, root: hint.from, combined: true, hints: []field{hint}}
 }
 

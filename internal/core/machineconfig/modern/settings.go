@@ -67,6 +67,7 @@ func (s Section) described() []field {
 	return slices.Concat(s.hints, fields)
 }
 
+// settingsOf returns a Setting for each document that conflicts with a legacy field, with the advice for messages.
 func (s Section) settingsOf(f field) []Setting {
 	kind := idOf(cmp.Or(f.kind, s.kind)).Kind
 

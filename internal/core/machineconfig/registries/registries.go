@@ -118,7 +118,7 @@ func Origin(host string) Endpoint {
 	return Endpoint{URL: &url.URL{Scheme: "https", Host: host}}
 }
 
-// MirrorFor returns the name of the mirror for the images of a host. The host's own applies even without endpoints.
+// MirrorFor returns the name of a host's mirror: the host itself if it has one, even without endpoints, or else Any.
 func (s Settings) MirrorFor(host string) string {
 	if s.Mirrors[host] != nil {
 		return host
@@ -127,7 +127,7 @@ func (s Settings) MirrorFor(host string) string {
 	return Any
 }
 
-// Endpoints returns those of a mirror, if it exists. It skips an invalid URL, which validation reports.
+// Endpoints returns a mirror's endpoints, or nil if it does not exist. It skips invalid URLs, which validation reports.
 func (s Settings) Endpoints(mirror string) []Endpoint {
 	if s.Mirrors[mirror] == nil {
 		return nil

@@ -64,7 +64,7 @@ const (
 // kernelDefaultsFlag is set by Talos except in a container, where it cannot set the required kernel parameters.
 const kernelDefaultsFlag = "protect-kernel-defaults"
 
-var errOwnFlag = errors.New("is managed by Talos, and changing it can disconnect or expose the machine: remove it")
+var errManagedFlag = errors.New("is managed by Talos, and changing it can disconnect or expose the machine: remove it")
 
 // tunableFlags override a Talos default without stopping the component.
 var tunableFlags = []string{
@@ -78,6 +78,7 @@ var dataFlags = []string{"config-file", "wal-dir"}
 // membershipFlags decide which cluster an etcd member starts or joins.
 var membershipFlags = []string{"force-new-cluster", "initial-cluster", "initial-cluster-state"}
 
+// managedFlagError returns the error for a reserved flag, under the rule that fits the harm of overriding it.
 func managedFlagError(flag string, inContainer bool) error {
 	switch {
 	case slices.Contains(tunableFlags, flag), flag == kernelDefaultsFlag && !inContainer:
@@ -89,7 +90,7 @@ func managedFlagError(flag string, inContainer bool) error {
 	case slices.Contains(membershipFlags, flag):
 		return withRule(DataLoss, errors.New("is managed by Talos, and changing it can split etcd into separate clusters: remove it"))
 	default:
-		return errOwnFlag
+		return errManagedFlag
 	}
 }
 
@@ -132,8 +133,8 @@ func (a arguments) has(flag string) bool {
 	return set
 }
 
-// isUsual reports whether a reserved flag has the value that Talos sets.
-func (a arguments) isUsual(flag string) bool {
+// hasTalosValue reports whether a reserved flag has the value that Talos sets.
+func (a arguments) hasTalosValue(flag string) bool {
 	usual, ok := a.usual[flag]
 
 	return ok && slices.Equal(a.args.ToMap()[flag], []string{usual})
@@ -172,9 +173,9 @@ func managedFlags(merged *merge.Config, inContainer bool) []Finding {
 			switch {
 			case err != nil:
 				err = withRule(each.misspelledRule(flag), err)
-			case each.isUsual(flag) && (flag != kernelDefaultsFlag || !inContainer):
+			case each.hasTalosValue(flag) && (flag != kernelDefaultsFlag || !inContainer): // It only repeats Talos' own value.
 			case slices.Contains(each.denied, flag):
-				err = withRule(ClusterSecret, errOwnFlag)
+				err = withRule(ClusterSecret, errManagedFlag)
 			case slices.Contains(each.flags, flag):
 				err = managedFlagError(flag, inContainer)
 			case each.cluster[flag] != "":
@@ -221,7 +222,7 @@ func checkAPIServerFlag(flag string, values []string) error {
 	return nil
 }
 
-// checkEtcdOverrides accepts a separate etcd for events and leases, which their owners create again.
+// checkEtcdOverrides validates etcd-servers-overrides. Only events and leases, which are recreated, get no warning.
 func checkEtcdOverrides(values []string) (warning error) {
 	for override := range strings.SplitSeq(strings.Join(values, ","), ",") {
 		resource, servers, _ := strings.Cut(override, "#")
@@ -293,12 +294,12 @@ func misspelledFlag(flag string) error {
 		return errors.New("has a value in the flag name: write it as name: value")
 	}
 
-	right := canonicalFlag(flag)
-	if !flagName.MatchString(right) {
+	corrected := canonicalFlag(flag)
+	if !flagName.MatchString(corrected) {
 		return errors.New("is not a valid flag name: use lowercase letters, digits and dashes, without leading dashes")
 	}
 
-	return fmt.Errorf("is misspelled: write %s, in lowercase, with dashes between words and no leading dashes", right)
+	return fmt.Errorf("is misspelled: write %s, in lowercase, with dashes between words and no leading dashes", corrected)
 }
 
 // labelFlag is the kubelet flag that labels its Node.

@@ -177,7 +177,7 @@ func ForNewMachines() string {
 	return strings.Join(xslices.Map(NewerThan(""), func(id ID) string { return string(id) }), ",")
 }
 
-// NewerThan returns the outage and install rules missing from known, the result of another release's ForNewMachines.
+// NewerThan returns the outage and install rules that are not in known, an earlier release's ForNewMachines.
 func NewerThan(known string) []ID {
 	names := strings.Split(known, ",")
 

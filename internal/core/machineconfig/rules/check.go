@@ -116,7 +116,7 @@ func (m *Machine) nodeRules(merged *merge.Config) []Finding {
 	return findings
 }
 
-// valueRules check individual values, so they apply to a single patch as well as to a merged config.
+// valueRules check single values, in one patch or a merged config. inContainer and onTalos are both false if unknown.
 func valueRules(merged *merge.Config, inContainer, onTalos bool) []Finding {
 	documents := merged.Documents()
 

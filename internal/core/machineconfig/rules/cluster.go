@@ -158,7 +158,7 @@ func legacyImages(documents []config.Document) []componentImage {
 
 var errImage = errors.New("is not a valid image reference, so the component would not start: write it as registry.example.com/folder/name:tag")
 
-// checkImage rejects an invalid image reference or another Kubernetes version than the Machine's. Other tags pass.
+// checkImage rejects an invalid image reference, and a tag with a Kubernetes version other than the Machine's.
 func (m *Machine) checkImage(each componentImage) error {
 	if each.image == "" {
 		return nil

@@ -38,7 +38,7 @@ func clusterSubnetsOf(documents []config.Document) clusterSubnets {
 	return subnets
 }
 
-// parsePrefixes skips malformed values, which other rules report.
+// parsePrefixes parses CIDR blocks. It skips malformed ones, which other rules report.
 func parsePrefixes(values []string) []netip.Prefix {
 	var prefixes []netip.Prefix
 
@@ -51,7 +51,7 @@ func parsePrefixes(values []string) []netip.Prefix {
 	return prefixes
 }
 
-// unusableSubnets finds pod and service subnets with which a cluster cannot work. They are fixed once it exists.
+// unusableSubnets finds pod and service subnets that cannot work. They cannot be changed once the cluster exists.
 func (m *Machine) unusableSubnets(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -55,7 +55,7 @@ func (m *Machine) badContainerdParts(documents []config.Document) []Finding {
 	return append(findings, xslices.FlatMap(parts, containerdPart.findings)...)
 }
 
-// repeatedCustomization reports each entry after the first. Merging them would change Talos 1.14 nodes that have them.
+// repeatedCustomization reports each CRI file entry after the first. Merging them would change running 1.14 nodes.
 func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 	if len(files) < 2 {
 		return nil
@@ -101,7 +101,7 @@ func (p containerdPart) findings() []Finding {
 	if len(mirrors) > 0 {
 		found := p.findingf("sets registry.mirrors, which containerd rejects next to the config_path of Talos, so no pod starts: " +
 			"use spec.registries of the TalosClusterConfig")
-		findings = append(findings, found.enforcedIf(registry["config_path"] != ""))
+		findings = append(findings, found.enforcedIf(registry["config_path"] != "")) // An explicit "" clears Talos' path.
 	}
 
 	return findings

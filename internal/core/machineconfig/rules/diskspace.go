@@ -55,7 +55,7 @@ func ephemeralFillsSystemDisk(documents []config.Document) bool {
 	return true
 }
 
-// partitionOf returns nil unless the document creates a partition after the system volumes.
+// partitionOf returns the provisioning settings of a user, raw or swap partition, or nil for any other document.
 func partitionOf(document config.Document) config.VolumeProvisioningConfig {
 	switch volume := document.(type) {
 	case *block.UserVolumeConfigV1Alpha1:
@@ -82,10 +82,10 @@ func onSystemDisk(selector cel.Expression, documents []config.Document) bool {
 		return slices.Contains(installSelectors(documents), normalSelector(text))
 	}
 
-	return excludes(text, false) && !excludes(text, true)
+	return excludes(text, false) && !excludes(text, true) // It rules out every disk but the system disk.
 }
 
-// excludes reports whether a selector matches no disk for a value of system_disk.
+// excludes reports whether a selector is certainly false for every disk with the given value of system_disk.
 func excludes(selector string, systemDisk bool) bool {
 	parsed, err := expression.ParseBoolean(selector, celenv.DiskLocator())
 	if err != nil {

@@ -161,13 +161,13 @@ func wrongType(data []byte, into any, err error) fieldProblem {
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(data, into)); ok {
 		kind, _, _ := strings.Cut(mismatch.Value, " ")
 
-		return fieldProblem{err: fmt.Errorf("%s must be %s, not a value of type %s", mismatch.Field, typeWords(mismatch.Type), kind)}
+		return fieldProblem{err: fmt.Errorf("%s must be %s, not a value of type %s", mismatch.Field, describeType(mismatch.Type), kind)}
 	}
 
 	return fieldProblem{err: fmt.Errorf("has a value that cannot be read: %w", err)}
 }
 
-func typeWords(t reflect.Type) string {
+func describeType(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Bool:
 		return "true or false"

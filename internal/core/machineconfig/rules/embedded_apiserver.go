@@ -127,11 +127,11 @@ func authenticationCheck(documents []config.Document) func(map[string]any) []fie
 			compiler = claimCompiler()
 		}
 
-		return append(problems, problemsOf(apiservervalidation.ValidateAuthenticationConfiguration(compiler, internal, ownIssuers(documents)))...)
+		return append(problems, problemsOf(apiservervalidation.ValidateAuthenticationConfiguration(compiler, internal, serviceAccountIssuers(documents)))...)
 	}
 }
 
-func ownIssuers(documents []config.Document) []string {
+func serviceAccountIssuers(documents []config.Document) []string {
 	accounts, ok := merge.Find[*k8s.KubeServiceAccountConfigV1Alpha1](documents)
 	if !ok {
 		return nil
@@ -165,6 +165,7 @@ func checkAuthorizerWebhook(object map[string]any) []fieldProblem {
 			problems = append(problems, fieldProblem{"/connectionInfo/kubeConfigFile", errors.New("must be the absolute path of a file on the machine")})
 		}
 
+		// The validation below would look for the file here, so give it a connection type without one.
 		webhook.ConnectionInfo = apiserverv1.WebhookConnectionInfo{Type: apiserver.AuthorizationWebhookConnectionInfoTypeInCluster}
 	}
 

@@ -274,7 +274,7 @@ func reservedMemory(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 // memoryToReserve returns the total reserved memory. It returns false if the total depends on a percentage or on Talos'
 // role-specific default.
 func memoryToReserve(c *kubeletv1beta1.KubeletConfiguration) (resource.Quantity, bool) {
-	const usualEviction = "100Mi"
+	const defaultEviction = "100Mi"
 
 	var sum resource.Quantity
 
@@ -284,7 +284,7 @@ func memoryToReserve(c *kubeletv1beta1.KubeletConfiguration) (resource.Quantity,
 
 	eviction, set := c.EvictionHard["memory.available"]
 	if !set && (len(c.EvictionHard) == 0 || ptr.Deref(c.MergeDefaultEvictionSettings, false)) {
-		eviction = usualEviction
+		eviction = defaultEviction
 	}
 
 	for _, value := range []string{c.SystemReserved["memory"], c.KubeReserved["memory"], eviction} {

@@ -70,7 +70,7 @@ func legacyDevices(documents []config.Document) []*v1alpha1.Device {
 	return orEmpty(machine.MachineNetwork).NetworkInterfaces
 }
 
-// parseAddresses ignores prefix lengths, and skips malformed values, which Talos reports.
+// parseAddresses parses IPs with an optional prefix length. It skips malformed values, which Talos reports.
 func parseAddresses(values ...string) []netip.Addr {
 	var addresses []netip.Addr
 
@@ -84,8 +84,8 @@ func parseAddresses(values ...string) []netip.Addr {
 	return addresses
 }
 
-// lostVIP reports that the endpoint was a virtual IP of this machine, and that no control-plane machine keeps it. A
-// cluster behind a load balancer or kube-vip never had one.
+// lostVIP returns a finding if the endpoint was a virtual IP of this machine, and no control-plane machine still has
+// it. It never applies behind a load balancer or kube-vip, where Talos never had the IP.
 func (m *Machine) lostVIP(documents []config.Document) []Finding {
 	if !m.ControlPlane || HoldsVIP(documents, m.Endpoint) {
 		return nil
@@ -105,7 +105,7 @@ func (m *Machine) lostVIP(documents []config.Document) []Finding {
 		return nil
 	}
 
-	return []Finding{{Enforced: running || m.inFiles(), Err: fmt.Errorf("no control-plane machine is left to hold virtual IP %s, which is the "+
+	return []Finding{{Enforced: running || m.reviewedOffline(), Err: fmt.Errorf("no control-plane machine is left to hold virtual IP %s, which is the "+
 		"Cluster's endpoint: keep it, or allow this rule once something else serves the address", host)}}
 }
 

@@ -28,7 +28,7 @@ func checkUnsafeEtcdFlag(flag string, values []string) error {
 
 	switch {
 	case slices.Contains(managedBefore114, flag):
-		return errOwnEtcdFlag
+		return errManagedEtcdFlag
 	case flag == noFsyncFlag && !is("false"):
 		return withRule(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
 	case flag == quorumCheckFlag && !is("true"):
@@ -52,10 +52,10 @@ const (
 
 // invalidEtcdTiming finds combinations of heartbeat interval and election timeout that stop etcd from starting.
 func invalidEtcdTiming(documents []config.Document) []Finding {
-	milliseconds := func(flag string, usual uint64) uint64 {
+	milliseconds := func(flag string, fallback uint64) uint64 {
 		number, err := strconv.ParseUint(lastValue(documents, etcdComponent, flag), 10, 63)
 		if err != nil {
-			return usual
+			return fallback
 		}
 
 		return number
@@ -83,7 +83,7 @@ func invalidEtcdTiming(documents []config.Document) []Finding {
 func rejectedEtcdFlag(flag string, values []string) bool {
 	err := checkUnsafeEtcdFlag(flag, values)
 
-	return errors.Is(err, errOwnEtcdFlag) || errors.Is(err, errAdvertised)
+	return errors.Is(err, errManagedEtcdFlag) || errors.Is(err, errAdvertised)
 }
 
 func etcdArgsOf(documents []config.Document) map[string][]string {

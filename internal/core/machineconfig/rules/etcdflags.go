@@ -32,7 +32,7 @@ var (
 	// A negative value disables the quota. No other flag is known to support one.
 	etcdSigned    = etcdValue{wholeWithoutUnit, func(value string) bool { _, err := strconv.ParseInt(value, 0, 64); return err == nil }}
 	etcdNumber    = etcdValue{wholeWithoutUnit, func(value string) bool { _, err := strconv.ParseUint(value, 0, 63); return err == nil }}
-	etcdListen    = etcdValue{"URLs with an IP address and a port, such as http://0.0.0.0:2381", listensOn}
+	etcdListen    = etcdValue{"URLs with an IP address and a port, such as http://0.0.0.0:2381", areListenURLs}
 	etcdOrigins   = etcdValue{"* alone, or URLs with a port and no path, such as https://ui.example.com:443", areOrigins}
 	etcdLevels    = etcdValue{"one of " + strings.Join(etcdLogLevels, ", "), isLevel}
 	etcdTLS       = etcdOneOf("TLS1.2", "TLS1.3")
@@ -69,8 +69,8 @@ var etcdLogLevels = []string{"debug", "info", "warn", "error", "panic", "fatal"}
 
 func isLevel(value string) bool { return slices.Contains(etcdLogLevels, strings.ToLower(value)) }
 
-// listensOn reports whether value is a list of valid listen URLs. etcd accepts no hostname other than localhost.
-func listensOn(value string) bool {
+// areListenURLs reports whether value is a list of valid listen URLs. etcd accepts no hostname other than localhost.
+func areListenURLs(value string) bool {
 	for each := range strings.SplitSeq(value, ",") {
 		parsed, err := url.Parse(strings.TrimSpace(each))
 		if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Path != "" || parsed.Port() == "" {
@@ -204,7 +204,7 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 
 		switch {
 		case since114 && slices.Contains(managedSince114, flag):
-			err = errOwnEtcdFlag
+			err = errManagedEtcdFlag
 		case flag == "feature-gates" && err == nil:
 			err = checkGateNotSetByFlag(args)
 		// The compaction mode determines how the retention is parsed.

@@ -34,10 +34,10 @@ var (
 	managedSince114 = []string{"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"}
 )
 
-var errOwnEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
+var errManagedEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
 
-// checkGateNotSetByFlag rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The
-// gate name matches anywhere in the value. Talos before 1.14 sets two gates through such flags.
+// checkGateNotSetByFlag rejects a gate in feature-gates that an etcd 3.6 flag also sets, which stops etcd from
+// starting. A gate's name counts anywhere in the value. Talos before 1.14 sets two such flags itself.
 func checkGateNotSetByFlag(args map[string][]string) error {
 	gates := strings.Join(args["feature-gates"], ",")
 

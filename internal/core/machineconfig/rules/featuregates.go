@@ -37,8 +37,8 @@ var gateRows = sync.OnceValue(func() map[string][]string {
 	return rows
 })
 
-// gateState returns "removed" or the value to which the gate is locked, and the minor version since which that holds.
-// The table describes no pre-release.
+// gateState returns a gate's entry in the table, such as "removed" or the value that it is locked to, and the minor
+// version since which that holds. Both are empty for an unknown gate or version, and for a pre-release.
 func gateState(name string, kubernetes version.Kubernetes) (state, since string) {
 	minors, states := gateRows()["GATE"], gateRows()[name]
 	column := slices.Index(minors, fmt.Sprintf("1.%d", kubernetes.Minor()))
@@ -61,9 +61,9 @@ type gateSetting struct {
 	name, value string
 }
 
-// rejectedGates finds the feature gates with which a component does not start. A component that does not register a
-// gate rejects it too, so one table serves them all. Without a version in the image's tag, the component's version is
-// an assumption, and a finding only warns.
+// rejectedGates finds removed or locked feature gates with which a component would not start. One table serves all
+// components, because each also rejects a gate that it does not have. If the image's tag has no version, the version is
+// only assumed, so the findings are warnings.
 func (m *Machine) rejectedGates(documents []config.Document, image componentImage, args arguments) []Finding {
 	configured := configuredGates(documents, image.section())
 	flagged := flaggedGates(args)

@@ -61,8 +61,8 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	return findings
 }
 
-// portsClosedByRules is closedPorts for the default action accept. Each rule then drops the sources that it does not
-// list, so traffic passes only if all rules of its port list it. Source: Talos,
+// portsClosedByRules finds the required ports that are blocked under the default action accept. Each rule then drops
+// the sources that it does not list, so traffic passes only if all rules of its port list its source. Source: Talos,
 // controllers/network/nftables_chain_config.go.
 func (m *Machine) portsClosedByRules(documents []config.Document) []Finding {
 	if len(merge.FindAll[*network.RuleConfigV1Alpha1](documents)) == 0 {
@@ -146,7 +146,7 @@ func sourcesOf(rule *network.RuleConfigV1Alpha1) []netip.Prefix {
 	return xslices.Filter(rule.Subnets(), func(subnet netip.Prefix) bool { return !isWithin(subnet, exceptions) })
 }
 
-// intersection relies on two subnets being either nested or disjoint.
+// intersection returns the subnets whose addresses are in both lists. Two subnets are always nested or disjoint.
 func intersection(a, b []netip.Prefix) []netip.Prefix {
 	return slices.Concat(
 		xslices.Filter(a, func(subnet netip.Prefix) bool { return isWithin(subnet, b) }),

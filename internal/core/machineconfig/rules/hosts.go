@@ -128,9 +128,9 @@ func (s *valueChecker) legacyHosts(document *v1alpha1.Config) {
 }
 
 // each records an error for every invalid list entry.
-func (s *valueChecker) each(pointer string, entries []string, right func(string) bool, wrong error) {
+func (s *valueChecker) each(pointer string, entries []string, valid func(string) bool, wrong error) {
 	for i, entry := range entries {
-		if !right(entry) {
+		if !valid(entry) {
 			s.add(fmt.Sprintf("%s/%d", pointer, i), wrong)
 		}
 	}

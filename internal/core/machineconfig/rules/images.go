@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// retaggedDigests finds an image whose tag changes while its digest stays. A registry is queried only for the digest.
+// retaggedDigests finds an image whose tag changes while its digest stays. The digest alone decides what is pulled.
 func (m *Machine) retaggedDigests(documents []config.Document) []Finding {
 	var findings []Finding
 

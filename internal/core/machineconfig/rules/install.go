@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// InstallFindings applies the SeverityInstall rules. Try mode cannot protect a first install, which erases the disk.
+// InstallFindings applies the SeverityInstall rules. They are errors only for a first install, which cannot be undone.
 func (m *Machine) InstallFindings(documents []config.Document) []Finding {
 	findings := slices.Concat(
 		tag(NoAddress, m.noAddress(documents)),
@@ -53,8 +53,8 @@ func ConfiguresIP(kernelArgs []string) bool {
 	return slices.ContainsFunc(kernelArgs, func(arg string) bool { return strings.HasPrefix(arg, "ip=") })
 }
 
-// noAddress finds a config that ends Talos' default DHCP and has no other source of an address. Any link document ends
-// it on all links, and a legacy interface on its own link.
+// noAddress finds a config that turns off Talos' default DHCP and has no other source of an address. Any link document
+// turns it off on all links, and a legacy interface only on its own link.
 func (m *Machine) noAddress(documents []config.Document) []Finding {
 	machine, _ := merge.Legacy(documents)
 	byKernel := ConfiguresIP(orEmpty(machine.MachineInstall).InstallExtraKernelArgs)
@@ -86,7 +86,7 @@ func (m *Machine) noAddress(documents []config.Document) []Finding {
 	return findings
 }
 
-// OnlyStaticAddresses returns the static addresses of a config, and whether it has some and ends DHCP on all links.
+// OnlyStaticAddresses returns a config's static addresses. only is true if it has some and no link uses DHCP.
 func OnlyStaticAddresses(documents []config.Document) (addresses []netip.Addr, only bool) {
 	endsDefault := len(merge.FindAll[linkDocument](documents)) > 0
 	dhcp := len(merge.FindAll[config.NetworkDHCPConfig](documents)) > 0

@@ -61,8 +61,8 @@ func endpointURL(documents []config.Document) string {
 	return ""
 }
 
-// droppedIssuer finds settings with which the API server rejects the tokens of running pods. Without a change from a
-// running config, it compares with Talos' defaults.
+// droppedIssuer finds settings with which the API server would reject the tokens of running pods. It compares with the
+// running config first, and then with Talos' defaults.
 func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 	if !m.ControlPlane {
 		return nil
@@ -73,7 +73,7 @@ func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 	if m.Running != nil {
 		running := tokenSettingsOf(m.Running)
 
-		// Deleting a patch is the way back from a harmful one. A new endpoint changes the defaults, but never reaches a node.
+		// Going back to the defaults only warns: it undoes a harmful patch, or follows a new endpoint, which no node gets.
 		restoresDefaults := len(desired.rejects(defaults, false)) == 0 && len(defaults.rejects(desired, false)) == 0
 
 		if findings := desired.rejects(running, !restoresDefaults); len(findings) > 0 {
@@ -81,10 +81,10 @@ func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 		}
 	}
 
-	return desired.rejects(defaults, m.inFiles())
+	return desired.rejects(defaults, m.reviewedOffline())
 }
 
-// rejects reports why the settings reject the tokens that were issued under the earlier ones.
+// rejects returns a finding if s would reject the tokens issued under the earlier settings. enforced makes it an error.
 func (s tokenSettings) rejects(earlier tokenSettings, enforced bool) []Finding {
 	const effect = "the API server rejects the service account tokens that were issued before this setting, because it drops their "
 

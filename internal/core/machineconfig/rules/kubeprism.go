@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// kubePrismPort returns 0 if KubePrism is off.
+// kubePrismPort returns the port that KubePrism listens on, or 0 if it is off.
 func kubePrismPort(documents []config.Document) int {
 	if prism, ok := merge.Find[*k8s.KubePrismConfigV1Alpha1](documents); ok {
 		return prism.Port()
@@ -30,8 +30,8 @@ func kubePrismPort(documents []config.Document) int {
 	return 0
 }
 
-// lostKubePrism reports that KubePrism leaves the port that its users connect to. Talos writes the port into the
-// manifests of kube-proxy and Flannel when it creates them, and a config change does not update them.
+// lostKubePrism returns a finding if KubePrism moves or is turned off. Talos writes its port into the manifests of
+// kube-proxy and Flannel when it creates them, and a config change does not update them.
 func (m *Machine) lostKubePrism(documents []config.Document) []Finding {
 	desired, running := kubePrismPort(documents), kubePrismPort(m.Running)
 
@@ -39,10 +39,10 @@ func (m *Machine) lostKubePrism(documents []config.Document) []Finding {
 	unpatched := int(ptr.Deref(m.KubePrismPort, int32(kubePrismPort(m.Base))))
 
 	previous := unpatched
-	enforced := m.inFiles()
+	enforced := m.reviewedOffline()
 
 	if running != 0 && running != desired {
-		// Deleting a patch is the way back from a harmful one. To leave the default port, edit the TalosClusterConfig.
+		// Undoing a harmful patch only warns. To leave the default port, users must edit the TalosClusterConfig.
 		restores := desired == unpatched && running != constants.DefaultKubePrismPort
 		previous = running
 		enforced = !restores

@@ -14,14 +14,15 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// movedSettings returns the legacy settings that Talos rejects beside their document, with an error that does not
-// explain where the setting belongs. A row applies only if no row with a deeper pointer does. Protected kinds have
-// none, because they are rejected earlier.
+// movedSettings returns the legacy settings that Talos rejects beside their document, with an error that does not say
+// where they belong. Callers use the row with the deepest pointer. Protected kinds have no rows, because they are
+// rejected earlier.
 func movedSettings() []modern.Setting {
 	return xslices.Filter(modern.Settings(), func(row modern.Setting) bool { return !row.Combined })
 }
@@ -48,7 +49,7 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 		return nil
 	}
 
-	settings, err := tree(legacyDocument)
+	settings, err := toGenericMap(legacyDocument)
 	if err != nil {
 		return []Finding{{Document: legacyID, Err: err}}
 	}
@@ -93,13 +94,9 @@ func misplacedFinding(row modern.Setting, contract version.Contract, document me
 // MovedField returns the new location of a legacy field that was written under its old name in a modern document of the
 // kind. It returns "" if none is known.
 func MovedField(kind string, tokens []string) string {
-	for _, row := range movedSettings() {
-		if len(tokens) == 1 && row.Kind == kind && strings.HasSuffix(row.Pointer, "/"+tokens[0]) {
-			return row.Write
-		}
-	}
-
-	return ""
+	return lists.First(movedSettings(), func(row modern.Setting) bool {
+		return len(tokens) == 1 && row.Kind == kind && strings.HasSuffix(row.Pointer, "/"+tokens[0])
+	}).Write
 }
 
 // legacyPlaces returns the legacy pointers for the top-level fields of a modern document, for Talos versions that lack
@@ -130,8 +127,8 @@ func legacyPlaces(kind string, fields []string) []string {
 	return whole
 }
 
-// tree converts a document to generic maps and lists.
-func tree(document config.Document) (map[string]any, error) {
+// toGenericMap converts a document to generic maps and lists.
+func toGenericMap(document config.Document) (map[string]any, error) {
 	data, err := encoder.NewEncoder(document, encoder.WithComments(encoder.CommentsDisabled)).Encode()
 	if err != nil {
 		return nil, fmt.Errorf("encode the document: %w", err)

@@ -183,7 +183,7 @@ func TestMovedSettingsTableMatchesMachinery(t *testing.T) {
 
 		legacyDocument := legacyWith(t, row.Pointer, sample)
 
-		settings, err := tree(legacyDocument)
+		settings, err := toGenericMap(legacyDocument)
 		check.NoError(t, err)
 
 		if !isSet(settings, row.Pointer) {

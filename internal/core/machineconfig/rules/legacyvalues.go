@@ -43,7 +43,7 @@ func (s *valueChecker) legacyLinks(document *v1alpha1.Config) {
 	}
 }
 
-// legacyRoutes checks the values that parse. Talos rejects the rest.
+// legacyRoutes checks the routes of a legacy interface. It ignores parse errors, which Talos reports.
 func (s *valueChecker) legacyRoutes(at string, routes []*v1alpha1.Route) {
 	for i, route := range routes {
 		destination, _ := netip.ParsePrefix(route.RouteNetwork)
@@ -72,8 +72,8 @@ func (s *valueChecker) legacyValues(machine *v1alpha1.MachineConfig, cluster *v1
 	}
 
 	for pointer, volume := range podVolumes(cluster) {
-		s.wholePath(pointer+"/hostPath", volume.VolumeHostPath)
-		s.wholePath(pointer+"/mountPath", volume.VolumeMountPath)
+		s.absolutePath(pointer+"/hostPath", volume.VolumeHostPath)
+		s.absolutePath(pointer+"/mountPath", volume.VolumeMountPath)
 	}
 
 	for i, disk := range machine.MachineDisks {
@@ -142,9 +142,9 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 }
 
 func (s *valueChecker) variables(document config.Document) {
-	checkField := func(pointer string, env map[string]string, right func(string) bool) {
+	checkField := func(pointer string, env map[string]string, valid func(string) bool) {
 		for _, name := range slices.Sorted(maps.Keys(env)) {
-			if !right(name) {
+			if !valid(name) {
 				s.add(pointer+"/"+jsonpointer.Escape(name), errors.New("is not a valid environment variable name: use letters, digits and '_', and do not start with a digit"))
 			}
 		}
@@ -178,7 +178,7 @@ func isReadOnly(name string) bool {
 	return first != "" && !strings.HasPrefix(first, ".") && !slices.Contains(talosRoot, first)
 }
 
-func (s *valueChecker) wholePath(pointer, name string) {
+func (s *valueChecker) absolutePath(pointer, name string) {
 	if name != "" && !path.IsAbs(name) {
 		s.add(pointer, errors.New("is not an absolute path: start it with /"))
 	}

@@ -52,13 +52,13 @@ func badLinks(documents []config.Document) []Finding {
 func (p *linkPlan) add(id merge.ID, document config.Document) {
 	switch typed := document.(type) {
 	case *network.BondConfigV1Alpha1:
-		p.within(typed.MetaName, id, "/links", typed.BondLinks)
+		p.addMembers(typed.MetaName, id, "/links", typed.BondLinks)
 	case *network.BridgeConfigV1Alpha1:
-		p.within(typed.MetaName, id, "/links", typed.BridgeLinks)
+		p.addMembers(typed.MetaName, id, "/links", typed.BridgeLinks)
 	case *network.VRFConfigV1Alpha1:
-		p.within(typed.MetaName, id, "/links", typed.VRFLinks)
+		p.addMembers(typed.MetaName, id, "/links", typed.VRFLinks)
 	case *network.VLANConfigV1Alpha1:
-		p.tag(id, typed)
+		p.addVLAN(id, typed)
 	}
 }
 
@@ -67,12 +67,12 @@ func (p *linkPlan) legacy(documents []config.Document) {
 	for i, device := range legacyDevices(documents) {
 		at := fmt.Sprintf("/machine/network/interfaces/%d/", i)
 
-		p.remember(device.DeviceInterface, at+"bond/interfaces", orEmpty(device.DeviceBond).BondInterfaces)
-		p.remember(device.DeviceInterface, at+"bridge/interfaces", orEmpty(device.DeviceBridge).BridgedInterfaces)
+		p.addLegacyMembers(device.DeviceInterface, at+"bond/interfaces", orEmpty(device.DeviceBond).BondInterfaces)
+		p.addLegacyMembers(device.DeviceInterface, at+"bridge/interfaces", orEmpty(device.DeviceBridge).BridgedInterfaces)
 	}
 }
 
-func (p *linkPlan) remember(link, pointer string, members []string) {
+func (p *linkPlan) addLegacyMembers(link, pointer string, members []string) {
 	for i, member := range members {
 		at := address{legacyID, fmt.Sprintf("%s/%d", pointer, i)}
 		p.masters[member] = at
@@ -80,8 +80,8 @@ func (p *linkPlan) remember(link, pointer string, members []string) {
 	}
 }
 
-// within assigns members to a master link. The kernel allows one master per link.
-func (p *linkPlan) within(link string, id merge.ID, pointer string, members []string) {
+// addMembers assigns members to a master link, and reports any that has one already: the kernel allows only one.
+func (p *linkPlan) addMembers(link string, id merge.ID, pointer string, members []string) {
 	for i, member := range members {
 		at := address{id, fmt.Sprintf("%s/%d", pointer, i)}
 
@@ -97,7 +97,7 @@ func (p *linkPlan) within(link string, id merge.ID, pointer string, members []st
 	}
 }
 
-func (p *linkPlan) tag(id merge.ID, vlan *network.VLANConfigV1Alpha1) {
+func (p *linkPlan) addVLAN(id merge.ID, vlan *network.VLANConfigV1Alpha1) {
 	p.needs[vlan.MetaName] = append(p.needs[vlan.MetaName], need{vlan.ParentLinkConfig, address{id, "/parent"}})
 
 	key := fmt.Sprintf("%s %s %d", vlan.ParentLinkConfig, vlan.VLANMode().ValueOrZero(), vlan.VLANIDConfig)

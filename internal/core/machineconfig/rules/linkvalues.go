@@ -62,12 +62,12 @@ func (s *valueChecker) linkValues(document config.Document) {
 		s.link("", &typed.CommonLinkConfig)
 		s.wireguard(typed)
 	default:
-		s.onLinks(document)
+		s.linkUsers(document)
 	}
 }
 
-// onLinks checks network documents that do not create links.
-func (s *valueChecker) onLinks(document config.Document) {
+// linkUsers checks the network documents that use links but do not create them.
+func (s *valueChecker) linkUsers(document config.Document) {
 	switch typed := document.(type) {
 	case *network.RoutingRuleConfigV1Alpha1:
 		if from, to := typed.RuleSrc.Prefix, typed.RuleDst.Prefix; from.IsValid() && to.IsValid() && from.Addr().Is4() != to.Addr().Is4() {
@@ -161,9 +161,9 @@ func (s *valueChecker) route(pointer string, destination netip.Prefix, gateway, 
 
 // bond finds settings that stop the kernel from creating the bond.
 func (s *valueChecker) bond(bond *network.BondConfigV1Alpha1) {
-	targets := func(field string, addresses []netip.Addr, right func(netip.Addr) bool, family string) {
+	targets := func(field string, addresses []netip.Addr, isFamily func(netip.Addr) bool, family string) {
 		for i, target := range addresses {
-			if !right(target) {
+			if !isFamily(target) {
 				s.add(fmt.Sprintf("/%s/%d", field, i), fmt.Errorf("%s is not an %s address", target, family))
 			}
 		}

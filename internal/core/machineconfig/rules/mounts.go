@@ -85,7 +85,7 @@ func (m *Machine) harmfulMounts(documents []config.Document) []Finding {
 		case below.shared && onHost != "" && mount.source != target:
 			found := findingf(legacyID, mount.pointer, "%s is mounted over an earlier mount of %s, so %s hides the volume at %s for the whole node: "+
 				"move any data out of %[3]s, remove this mount, and reboot", mount.destination, onHost, mount.source, target)
-			findings = append(findings, found.enforcedIf(!m.inFiles()))
+			findings = append(findings, found.enforcedIf(!m.reviewedOffline()))
 		case slices.ContainsFunc(earlier, func(each kubeletMount) bool { return hidesVolume(volumes, mount, each) }):
 			findings = append(findings, findingf(legacyID, mount.pointer, "%s covers the mount of a user volume, and hides the volume from the kubelet: "+
 				"move any data written through this mount, then remove it", mount.destination))
@@ -112,7 +112,8 @@ func mountAt(mounts []kubeletMount, name string) kubeletMount {
 	return kubeletMount{}
 }
 
-// hidesVolume reports whether a mount covers an earlier one that shows a user volume, and does not show it itself.
+// hidesVolume reports whether mount covers an earlier mount through which the kubelet sees a user volume, without
+// giving the kubelet the same volume itself.
 func hidesVolume(volumes map[string]merge.ID, mount, earlier kubeletMount) bool {
 	if !merge.Within(earlier.destination, mount.destination) {
 		return false
@@ -126,7 +127,7 @@ func hidesVolume(volumes map[string]merge.ID, mount, earlier kubeletMount) bool 
 	return (showsAll || showsOne) && !keepsVolume
 }
 
-// volumeAt names the volume that contains a path of the host, or returns "".
+// volumeAt returns the document ID of the user volume that contains a host path, or "".
 func volumeAt(volumes map[string]merge.ID, name string) string {
 	for volume, id := range volumes {
 		if merge.Within(name, path.Join(constants.UserVolumeMountPoint, volume)) {

@@ -51,12 +51,12 @@ func nodeSettingsOf(merged *merge.Config) []nodeSettings {
 }
 
 // finding locates an error at an entry, for example under "/machine/nodeLabels" (legacy) or "/labels" (modern).
-func (n nodeSettings) finding(sort, key string, err error) Finding {
+func (n nodeSettings) finding(section, key string, err error) Finding {
 	if n.id.Kind == merge.LegacyKind {
-		sort = strings.ToUpper(sort[:1]) + sort[1:]
+		section = strings.ToUpper(section[:1]) + section[1:]
 	}
 
-	return Finding{Document: n.id, Field: n.base + sort + "/" + jsonpointer.Escape(key), Err: err}
+	return Finding{Document: n.id, Field: n.base + section + "/" + jsonpointer.Escape(key), Err: err}
 }
 
 var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, so Talos would apply no labels: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")

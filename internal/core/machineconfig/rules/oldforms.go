@@ -21,7 +21,7 @@ func OldForms(contract version.Contract, document config.Document) []modern.Sett
 		return nil
 	}
 
-	settings, err := tree(document)
+	settings, err := toGenericMap(document)
 	if err != nil {
 		return nil
 	}

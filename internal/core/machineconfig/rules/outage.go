@@ -33,8 +33,8 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 	)
 }
 
-// unlessRunning runs a check whose enforced findings fail on any node. They stay enforced unless the node already has
-// them, or the config is only described. Findings are compared by Err, so a check puts varying values in Advice.
+// unlessRunning runs a check, and turns its enforced findings into warnings if the node already runs with them, or if
+// the config is only shown. Findings are compared by Err, so a check must put varying values in Advice.
 func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documents []config.Document) []Finding {
 	findings := check(documents)
 	if len(findings) == 0 {
@@ -56,8 +56,8 @@ func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documen
 	return findings
 }
 
-// inFiles reports whether the config comes from manifests without an earlier state. Their cluster may be running.
-func (m *Machine) inFiles() bool { return m.Proposed && m.Running == nil }
+// reviewedOffline reports whether manifests are under review without a node's config. Their cluster may be running.
+func (m *Machine) reviewedOffline() bool { return m.Proposed && m.Running == nil }
 
 // kubeletSysctls are what the kubelet requires with protectKernelDefaults (container manager, setupKernelTunables).
 var kubeletSysctls = map[string]int{
@@ -85,7 +85,7 @@ func (m *Machine) protectedSysctls(documents []config.Document) []Finding {
 			// The kernel rejects a value that is not a number, which leaves the default in place.
 			value, err := strconv.ParseInt(strings.TrimSpace(sysctls[key]), 0, 64)
 			if !protected || err != nil || value == int64(required) {
-				delete(byName, name)
+				delete(byName, name) // A harmless value in the document overrides a harmful legacy one.
 
 				continue
 			}
@@ -135,7 +135,7 @@ func isFalse(documents []config.Document, of component, name string) bool {
 	return err == nil && !value
 }
 
-// manifestConfig returns the config that determines which CNI and kube-proxy Talos deploys: a control-plane machine's.
+// manifestConfig returns the control-plane config that decides the CNI and kube-proxy: documents, a peer's, or nil.
 func (m *Machine) manifestConfig(documents []config.Document) []config.Document {
 	if m.ControlPlane {
 		return documents

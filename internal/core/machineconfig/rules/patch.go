@@ -90,6 +90,7 @@ func CheckWorkerTaints(document config.Document, talos version.Talos) []Finding 
 	})
 }
 
+// checkAlone runs a check on a config of only this document. It returns nil if Talos cannot build such a config.
 func checkAlone(document config.Document, check func(*merge.Config) []Finding) []Finding {
 	provider, err := container.New(document)
 	if err != nil {
@@ -118,7 +119,7 @@ func ignoredOnWorkers(document config.Document) []Finding {
 // variableReference matches ${NAME}, with or without a default value.
 var variableReference = regexp.MustCompile(`\$\{([A-Za-z_]\w*)(?::?[-=?][^}]*)?\}`)
 
-// UnfilledVariables finds values with ${NAME}. Multi-line values are often scripts, and checked only on request.
+// UnfilledVariables finds values with ${NAME}. It skips multi-line values, which are often scripts, unless multiline.
 func UnfilledVariables(document config.Document, multiline bool) []Finding {
 	var findings []Finding
 

@@ -73,7 +73,7 @@ func reservedMounts(documents []config.Document) []Finding {
 
 	for at, volume := range podVolumes(cluster) {
 		checkField(legacyID, at+"/hostPath", volume.VolumeHostPath, "gives the component access to", overlapsReservedPath)
-		checkField(legacyID, at+"/mountPath", volume.VolumeMountPath, "would hide", overSystem)
+		checkField(legacyID, at+"/mountPath", volume.VolumeMountPath, "would hide", overlapsSystemPath)
 	}
 
 	for _, document := range merge.FindAll[*container.ContainerConfigV1Alpha1](documents) {
@@ -86,8 +86,8 @@ func reservedMounts(documents []config.Document) []Finding {
 	return findings
 }
 
-// overSystem is like overlapsReservedPath, limited to the reserved path that control-plane pods mount at the same path.
-func overSystem(name string) (string, bool) {
+// overlapsSystemPath is overlapsReservedPath for /system only, the one reserved path inside control-plane pods.
+func overlapsSystemPath(name string) (string, bool) {
 	clean := path.Clean("/" + name)
 
 	return constants.SystemPath, clean == "/" || merge.Within(clean, constants.SystemPath)

@@ -108,11 +108,12 @@ func plainSecret(leaf merge.Leaf) error {
 	}
 }
 
-// filledIn matches user info whose password is a variable or a documentation placeholder.
-var filledIn = regexp.MustCompile(`(^|://)[^\s/?#@:"']*:[${<*][^\s/?#@"']*@`)
+// placeholderLogin matches user info whose password is a variable or a documentation placeholder.
+var placeholderLogin = regexp.MustCompile(`(^|://)[^\s/?#@:"']*:[${<*][^\s/?#@"']*@`)
 
+// hasLogin reports whether the text of the field at pointer has a URL with a login. Placeholder passwords do not count.
 func hasLogin(pointer, text string) bool {
-	text = filledIn.ReplaceAllString(text, "$1")
+	text = placeholderLogin.ReplaceAllString(text, "$1")
 
 	return loginURL.MatchString(text) || ((isAddress(pointer) || wholeURL.MatchString(text)) && merge.HasUserInfo(text))
 }

@@ -32,9 +32,9 @@ type podResources struct {
 func resourcesIn(documents []config.Document) []podResources {
 	var all []podResources
 
-	legacy := func(name string, resources *v1alpha1.ResourcesConfig, asks map[string]string) {
+	legacy := func(name string, resources *v1alpha1.ResourcesConfig, defaults map[string]string) {
 		if resources != nil {
-			all = append(all, podResources{legacyID, "/cluster/" + name + "/resources", resources.Requests, resources.Limits, asks})
+			all = append(all, podResources{legacyID, "/cluster/" + name + "/resources", resources.Requests, resources.Limits, defaults})
 		}
 	}
 
@@ -48,8 +48,8 @@ func resourcesIn(documents []config.Document) []podResources {
 	legacy("scheduler", orEmpty(cluster.SchedulerConfig).ResourcesConfig, scheduler)
 
 	for _, document := range documents {
-		modern := func(resources k8s.ResourcesConfig, asks map[string]string) {
-			all = append(all, podResources{merge.IDOf(document), "/resources", resources.Requests, resources.Limits, asks})
+		modern := func(resources k8s.ResourcesConfig, defaults map[string]string) {
+			all = append(all, podResources{merge.IDOf(document), "/resources", resources.Requests, resources.Limits, defaults})
 		}
 
 		switch typed := document.(type) {
@@ -99,8 +99,8 @@ func badResources(documents []config.Document) []Finding {
 	return findings
 }
 
-// quantities returns the valid quantities and calls wrong for each invalid one.
-func quantities(from meta.Unstructured, wrong func(name string, err error)) map[string]resource.Quantity {
+// quantities returns the valid quantities and calls report for each invalid one.
+func quantities(from meta.Unstructured, report func(name string, err error)) map[string]resource.Quantity {
 	read := map[string]resource.Quantity{}
 
 	for _, name := range slices.Sorted(maps.Keys(from.Object)) {
@@ -108,9 +108,9 @@ func quantities(from meta.Unstructured, wrong func(name string, err error)) map[
 
 		switch {
 		case err != nil:
-			wrong(name, errors.New("is not a valid quantity, so the component would not start: write it as 500m or 512Mi"))
+			report(name, errors.New("is not a valid quantity, so the component would not start: write it as 500m or 512Mi"))
 		case quantity.Sign() < 0:
-			wrong(name, errors.New("is negative, so the component would not start"))
+			report(name, errors.New("is negative, so the component would not start"))
 		default:
 			read[name] = quantity
 		}

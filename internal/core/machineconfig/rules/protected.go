@@ -44,7 +44,7 @@ type protectedLeaf struct {
 var protectedLeaves = leavesOf(machineconfigv1alpha1.OwnedFields())
 
 // protectedKinds lists the kinds that the API forbids in patches. Their documents must match the base exactly.
-var protectedKinds = errorsOf(machineconfigv1alpha1.DeniedKinds())
+var protectedKinds = errorsOfDeniedKinds(machineconfigv1alpha1.DeniedKinds())
 
 // leavesOf resolves the fields in Talos' type. A missing field means that the tables do not match the machinery
 // version, so it panics rather than leave the field unprotected.
@@ -59,7 +59,7 @@ func leavesOf(fields []machineconfigv1alpha1.OwnedField) []protectedLeaf {
 	})
 }
 
-func errorsOf(kinds []string) map[string]error {
+func errorsOfDeniedKinds(kinds []string) map[string]error {
 	found := make(map[string]error, len(kinds))
 
 	for _, kind := range kinds {

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// unpinnedProxy finds a kube-proxy left to Talos' default image. Ichor sets none, or running nodes would change.
+// unpinnedProxy finds a kube-proxy with Talos' default image. Ichor pins none, since that would change running nodes.
 func (m *Machine) unpinnedProxy(documents []config.Document) []Finding {
 	if !m.ControlPlane || hasKind(documents, k8s.KubeProxyConfig) {
 		return nil

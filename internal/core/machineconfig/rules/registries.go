@@ -71,6 +71,7 @@ func (m *Machine) failingPulls(documents []config.Document) []Finding {
 	return c.findings
 }
 
+// systemHosts returns the registries of the kubelet and etcd images, without which the node does not start.
 func (m *Machine) systemHosts(provider config.Config) []string {
 	var images, hosts []string
 
@@ -119,8 +120,8 @@ func (c *registryChecker) mirror(mirror string) {
 			"an image's name: move it to host %[1]s", registries.DockerHub)
 	}
 
-	// containerd's hosts.toml has one table per endpoint, and keys must be unique. With skipFallback, the last has
-	// none.
+	// containerd's hosts.toml has one table per endpoint, and table names must be unique. With skipFallback, the last
+	// endpoint has no table, so it may repeat another.
 	tables := len(endpoints)
 	if c.SkipsFallback(mirror) {
 		tables--
@@ -157,7 +158,8 @@ func (c *registryChecker) path(at address, endpoint registries.Endpoint) {
 	}
 }
 
-// misplaced finds an endpoint without credentials or TLS settings, beside a host with some that may be mistaken for it.
+// misplaced warns of an endpoint without credentials or TLS settings, if the mirrored registry or a host with the same
+// name has some. The user probably meant them for the endpoint.
 func (c *registryChecker) misplaced(at address, mirror string, endpoint registries.Endpoint) {
 	if c.HasSettings(endpoint.Host) || slices.Contains(c.listed, endpoint.Host) {
 		return
@@ -181,8 +183,8 @@ func (c *registryChecker) misplaced(at address, mirror string, endpoint registri
 	}
 }
 
-// authServesFallback reports whether a patch gives a mirrored registry only credentials, for pulls that fall back to
-// it. In spec.registries, one entry holds endpoints and credentials, which may then be meant for the endpoints.
+// authServesFallback reports whether a mirrored registry's credentials are meant for pulls that fall back to it. That
+// is assumed only for a patch: in spec.registries, they may be meant for the endpoints of the same entry.
 func (c *registryChecker) authServesFallback(mirror string) bool {
 	return !c.SkipsFallback(mirror) && c.TLS[mirror] == nil && !slices.Contains(c.listed, mirror)
 }
@@ -218,8 +220,8 @@ func (c *registryChecker) tlsHost(host string) {
 	}
 }
 
-// tlsOfPods follows containerd, which reads only the hosts.toml of an image's host. Talos puts the settings of the
-// endpoints there if that host has a mirror, and else its own.
+// tlsOfPods warns where pods pull without a host's TLS settings. containerd reads only the hosts.toml of the image's
+// host. If that host has a mirror, Talos writes the endpoints' settings there instead of the host's own.
 func (c *registryChecker) tlsOfPods(at address, host string) {
 	isOwnEndpoint := registries.Contacts(c.Endpoints(host), host)
 	fallsBack := c.Mirrors[host] != nil && !c.SkipsFallback(host)

@@ -66,7 +66,7 @@ func (m *Machine) volumeIDSelectors(documents []config.Document) []Finding {
 
 var clockDevice = regexp.MustCompile(`^/dev/ptp[^/]*$`)
 
-// otherClockDevices finds PTP devices that are not named as Talos requires. Each path among the legacy servers is one.
+// otherClockDevices finds PTP devices not named /dev/ptp*, which newer Talos rejects. Any legacy server path is one.
 func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 	var findings []Finding
 

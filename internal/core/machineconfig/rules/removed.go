@@ -38,7 +38,7 @@ var (
 	}
 )
 
-// removedSettings finds what the version of a component has removed or locked, with which it does not start.
+// removedSettings finds flags, plugins and feature gates that a component's version has removed or locked.
 func (m *Machine) removedSettings(documents []config.Document) []Finding {
 	var findings []Finding
 

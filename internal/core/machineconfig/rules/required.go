@@ -92,7 +92,7 @@ func legacySections(document config.Document, pointers ...string) []string {
 		return nil
 	}
 
-	settings, err := tree(document)
+	settings, err := toGenericMap(document)
 	if err != nil {
 		return nil
 	}

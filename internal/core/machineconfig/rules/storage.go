@@ -38,7 +38,7 @@ func wholeDiskSelectors(documents []config.Document) []Finding {
 	return findings
 }
 
-// unusedLonghornDisks finds disks of Longhorn's annotation that it never reads, or that have no volume.
+// unusedLonghornDisks finds a disks annotation that Longhorn would ignore, and paths in it that have no volume.
 func unusedLonghornDisks(settings nodeSettings, documents []config.Document) []Finding {
 	var findings []Finding
 

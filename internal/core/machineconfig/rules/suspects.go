@@ -122,8 +122,8 @@ func MayHoldCredential(text string) bool {
 	return assignsInAnyForm(text) || random || hasLogin("", text)
 }
 
-// IsPlainManifest reports whether a suspect is a manifest with only weak signs of a credential: a random-looking word,
-// or a key of no particular kind. Charts are full of both, so they do not count in text that is already in Git.
+// IsPlainManifest reports whether a value from Suspects is a manifest with only weak signs of a credential: random
+// words or generic names with "key". Helm charts are full of both, so they do not count in text that is already in Git.
 func IsPlainManifest(pointer, text string) bool {
 	withoutKeys := keyName.ReplaceAllStringFunc(text, credentialKey.FindString)
 
@@ -136,6 +136,7 @@ func isManifest(pointer string) bool {
 	return name == "manifest" || (name == "contents" && isIndex(parent))
 }
 
+// assignsInAnyForm reports whether text assigns to a secret-like name, even with "value:" before "name:".
 func assignsInAnyForm(text string) bool {
 	reordered := valueFirst.ReplaceAllString(commentLine.ReplaceAllString(text, ""), "$2\n$1")
 
@@ -154,7 +155,7 @@ func assignsSecret(form *regexp.Regexp, text string) bool {
 
 var digitRun = regexp.MustCompile(`\d+`)
 
-// looksRandom tells a generated word from an identifier, which has at most a version number or two in it.
+// looksRandom reports whether a word has more than two runs of digits. An identifier has at most a version or two.
 func looksRandom(word string) bool {
 	const runsInIdentifier = 2
 

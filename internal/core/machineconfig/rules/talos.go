@@ -43,7 +43,7 @@ func undecodable(merged *merge.Config) []Finding {
 		found := Finding{Document: id, Err: err}
 
 		// merge.Load detects the same errors and also identifies the field.
-		data, _ := merged.EncodeReached(id) // found holds the error
+		data, _ := merged.EncodeReached(id) // If this fails, found already has that error.
 		_, err = merge.Load(data)
 
 		if detail, ok := errors.AsType[*merge.Error](err); ok {
@@ -214,7 +214,7 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 
 	// The remaining errors concern the whole config. Skip those of documents, which reappear with a name prefix.
 	for _, each := range flatten(err) {
-		if !known[each.Error()] && !wraps(each, known) {
+		if !known[each.Error()] && !wrapsKnown(each, known) {
 			findings = append(findings, Finding{Err: each})
 		}
 	}
@@ -222,10 +222,10 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 	return findings, nil
 }
 
-func wraps(err error, known map[string]bool) bool {
+func wrapsKnown(err error, known map[string]bool) bool {
 	inner := errors.Unwrap(err)
 
-	return inner != nil && (known[inner.Error()] || wraps(inner, known))
+	return inner != nil && (known[inner.Error()] || wrapsKnown(inner, known))
 }
 
 // flatten expands multi-errors. If one is wrapped, the wrapper's message prefixes each of its errors.

@@ -82,15 +82,15 @@ var talosHints = []talosHint{
 }
 
 // hintFor returns the field and advice for a Talos validation message. Either may be empty.
-func hintFor(document config.Document, words string) (field, advice string) {
+func hintFor(document config.Document, message string) (field, advice string) {
 	for _, row := range talosHints {
-		match := row.words.FindStringSubmatchIndex(words)
+		match := row.words.FindStringSubmatchIndex(message)
 		if match == nil {
 			continue
 		}
 
 		for _, template := range row.fields {
-			pointer := string(row.words.ExpandString(nil, template, words, match))
+			pointer := string(row.words.ExpandString(nil, template, message, match))
 			if pointer != "" && merge.HasField(document, pointer) {
 				return pointer, row.advice
 			}
@@ -99,7 +99,7 @@ func hintFor(document config.Document, words string) (field, advice string) {
 		return "", row.advice
 	}
 
-	if pointer := leadingField(words); pointer != "" && merge.HasField(document, pointer) {
+	if pointer := leadingField(message); pointer != "" && merge.HasField(document, pointer) {
 		return pointer, ""
 	}
 
@@ -112,8 +112,8 @@ var (
 )
 
 // leadingField returns the pointer of the field that starts a message such as "endpoints[0].url must be specified".
-func leadingField(words string) string {
-	match := fieldPath.FindStringSubmatch(words)
+func leadingField(message string) string {
+	match := fieldPath.FindStringSubmatch(message)
 	if match == nil {
 		return ""
 	}
@@ -145,15 +145,15 @@ var parserErrorWordings = []struct {
 }
 
 func rewordParserError(err error) error {
-	words := err.Error()
+	message := err.Error()
 
 	for _, row := range parserErrorWordings {
-		if plain := row.words.ReplaceAllString(words, row.plain); plain != words {
+		if plain := row.words.ReplaceAllString(message, row.plain); plain != message {
 			return plainError{words: plain, err: err}
 		}
 	}
 
-	if match := signedBesideUnsigned.FindStringSubmatch(words); match != nil && match[1] != match[2] {
+	if match := signedBesideUnsigned.FindStringSubmatch(message); match != nil && match[1] != match[2] {
 		return fmt.Errorf("%w (sizes are unsigned and must be compared with unsigned numbers: write 100u * GB, or 100u)", err)
 	}
 

@@ -24,18 +24,18 @@ const (
 func tinyVolumes(documents []config.Document) []Finding {
 	var findings []Finding
 
-	checkField := func(document config.Document, most block.Size, least uint64, encrypted bool, what string) {
+	checkField := func(document config.Document, maxSize block.Size, least uint64, encrypted bool, what string) {
 		if encrypted {
 			least += luksHeader
 		}
 
-		if most.IsZero() || most.IsRelative() || most.IsNegative() || most.Value() >= least {
+		if maxSize.IsZero() || maxSize.IsRelative() || maxSize.IsNegative() || maxSize.Value() >= least {
 			return
 		}
 
 		findings = append(findings, Finding{
 			Rule: volumeRule(document, VolumeSize), Document: merge.IDOf(document), Field: "/provisioning/maxSize",
-			Err: fmt.Errorf("is %d MiB, and %s needs at least %d MiB: increase or remove maxSize", most.Value()>>20, what, least>>20),
+			Err: fmt.Errorf("is %d MiB, and %s needs at least %d MiB: increase or remove maxSize", maxSize.Value()>>20, what, least>>20),
 		})
 	}
 

@@ -58,6 +58,7 @@ func legacyItem(kind string, index int) string {
 	return fmt.Sprintf("%s/%d", combinedWith(kind).Pointer, index)
 }
 
+// entries compares a legacy map with that of document id. name normalizes the keys, which may be spelled differently.
 func (t *twoForms) entries(legacy map[string]string, id merge.ID, current map[string]string, name func(string) string) {
 	setting := combinedWith(id.Kind)
 

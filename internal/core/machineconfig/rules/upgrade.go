@@ -36,7 +36,7 @@ func (m *Machine) runningImages(documents []config.Document) []componentImage {
 	})
 }
 
-// versionOf assumes the Machine's version for an image whose tag is not a version.
+// versionOf returns the Kubernetes version in an image's tag, or the Machine's if the tag is not a version.
 func (m *Machine) versionOf(image componentImage) version.Kubernetes {
 	kubernetes, ok := image.pinned()
 	if !ok {
@@ -99,7 +99,7 @@ func (m *Machine) versionsIn(documents []config.Document) map[string]struct{} {
 // nodeSelectorsMinor is the version of Kubernetes from which a kubelet may read only its own Node.
 const nodeSelectorsMinor = 32
 
-// lostDiscovery finds a cluster whose members find each other only by their Nodes. Extra RBAC can keep that working.
+// lostDiscovery warns if members can only discover each other by listing Nodes, which needs extra RBAC on new versions.
 func (m *Machine) lostDiscovery(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	discovery := cluster.ClusterDiscoveryConfig

@@ -106,7 +106,7 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 		canonical := kernelParameter(name)
 
 		switch other, twice := spellings[canonical]; {
-		case slices.ContainsFunc(strings.Split(canonical, "/"), notFile):
+		case slices.ContainsFunc(strings.Split(canonical, "/"), isInvalidSegment):
 			s.add(at, invalidName)
 		case twice && parameters[other] != parameters[name]:
 			s.add(at, withRule(IneffectiveValue, fmt.Errorf("is the same parameter as %s, with another value: remove one of the two", other)))
@@ -116,8 +116,8 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 	}
 }
 
-// notFile reports whether part is an invalid path segment.
-func notFile(part string) bool {
+// isInvalidSegment reports whether part is an invalid path segment.
+func isInvalidSegment(part string) bool {
 	return strings.Trim(part, ".") == "" || strings.ContainsFunc(part, func(r rune) bool { return r <= ' ' || r > '~' || r == '=' })
 }
 

@@ -86,7 +86,7 @@ func Fields(document *machineconfigv1alpha1.Document) []Field {
 	return fields
 }
 
-// Check returns why the field can be filled for no machine, or nil.
+// Check returns an error if no machine could fill the field: it is a key, names an unknown value, or has bad syntax.
 func (f Field) Check() error {
 	if f.isKey {
 		return errors.New("a key cannot take a value: write the key itself")
@@ -102,7 +102,7 @@ func (f Field) Check() error {
 	return f.checkForm()
 }
 
-// checkForm rejects a field that no address of either family makes valid.
+// checkForm rejects an address field whose text would be invalid with any IPv4 or IPv6 value. Free text is not checked.
 func (f Field) checkForm() error {
 	isFreeText := func(name string) bool { return ClaimOf(name) == "" && name != HostAddress }
 	if f.form.accepts == nil || slices.ContainsFunc(f.Names, isFreeText) {
@@ -257,7 +257,7 @@ func fillMap(v reflect.Value, pointer string, replace func(Field) string) {
 	for _, key := range keys {
 		at := pointer + "/" + jsonpointer.Escape(key.String())
 
-		// A key is only reported, because two could become one.
+		// A key with placeholders is reported to replace but left as it is, because two keys could become equal.
 		if names := In(key.String()); len(names) > 0 {
 			replace(Field{Pointer: at, Text: key.String(), Names: names, isKey: true})
 		}

@@ -40,7 +40,7 @@ func (s Set) Encode() string {
 	return string(encoded)
 }
 
-// decode returns nil for an invalid annotation, whose values then count as missing.
+// decode parses an annotation. It returns nil for an invalid one, whose values then count as missing.
 func decode(annotation string) Set {
 	var set Set
 	if annotation == "" || json.Unmarshal([]byte(annotation), &set) != nil {
@@ -60,7 +60,7 @@ func OfHost(host *infrastructurev1.TalosHost) Set {
 	return set
 }
 
-// WithHost returns a copy in which the host's values replace those of any other.
+// WithHost returns a copy of s with the values of this host in place of any earlier host's.
 func (s Set) WithHost(host *infrastructurev1.TalosHost) Set {
 	set := OfHost(host)
 

@@ -35,7 +35,7 @@ func New(source storage.Source, now time.Time) *System {
 	return &System{source: source, clusters: sync.OnceValues(func() ([]*cluster, error) { return discover(source, now) })}
 }
 
-// AtStake describes the Ceph clusters and their claims, or returns "" if Rook runs none.
+// AtStake returns a warning that names the Ceph clusters and their claims, or "" if Rook runs none.
 func (s *System) AtStake() (string, error) {
 	clusters, err := s.clusters()
 	if len(clusters) == 0 {
@@ -61,7 +61,7 @@ func (s *System) AtStake() (string, error) {
 	return fmt.Sprintf("Reboots and deletions do not wait for Ceph in namespace %s (claims: %s)", prose.Names(namespaces), cmp.Or(prose.Names(claims), "none")), nil
 }
 
-// HoldsData reports whether the node has an OSD or a monitor.
+// HoldsData reports whether the node has an OSD or a monitor. It is also true if that cannot be read.
 func (s *System) HoldsData(node string) bool {
 	clusters, err := s.clusters()
 

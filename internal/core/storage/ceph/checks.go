@@ -62,6 +62,7 @@ func (q *query) verdict(checks []check) storage.Verdict {
 	return storage.Permit(node)
 }
 
+// downtimeAllowed reports whether the user accepts downtime, and this node runs every daemon of the Ceph cluster.
 func (q *query) downtimeAllowed() bool {
 	return q.request.AllowDowntime && len(q.own) == len(q.daemons)
 }
@@ -74,7 +75,7 @@ func (q *query) isOwn(d daemon) bool {
 	return slices.ContainsFunc(q.own, func(own daemon) bool { return own.name == d.name })
 }
 
-// up reports whether Ceph counts on the daemon.
+// up reports whether a monitor is in the quorum, or an OSD is up.
 func (q *query) up(d daemon) bool {
 	if d.monitor {
 		return slices.Contains(q.status.Quorum, strings.TrimPrefix(d.name, "mon."))
@@ -83,15 +84,15 @@ func (q *query) up(d daemon) bool {
 	return q.osds[d.name].up()
 }
 
-// stopped also looks at the pod, because Ceph takes up to half a minute to notice.
+// stopped reports whether a daemon is down in Ceph or its pod is not ready. Ceph takes up to half a minute to notice.
 func (q *query) stopped(d daemon) bool { return !d.ready || !q.up(d) }
 
-// runningOSDs are those that the disruption would stop.
+// runningOSDs returns the names of this node's OSDs that are up, which the disruption would stop.
 func (q *query) runningOSDs() []string {
 	return names(q.own, func(d daemon) bool { return !d.monitor && q.up(d) })
 }
 
-// takesTurn permits one node at a time. Ceph's answers do not account for a node that is about to stop.
+// takesTurn blocks while another node of this Ceph cluster is disrupted, because Ceph cannot know that it will stop.
 func (q *query) takesTurn() *obstacle {
 	for _, node := range slices.Sorted(slices.Values(q.request.Disrupted)) {
 		if node != q.request.Node && len(q.on(node)) > 0 {
@@ -117,7 +118,7 @@ func (q *query) readState() *obstacle {
 	return nil
 }
 
-// current requires that the states of the placement groups can be trusted.
+// current blocks while the states of the placement groups may be outdated: without a manager, or after an OSD changed.
 func (q *query) current() *obstacle {
 	changed := time.Unix(max(q.status.OSDs.UpChanged, q.status.OSDs.InChanged), 0)
 
@@ -140,6 +141,7 @@ func (q *query) monitorsUp() *obstacle {
 	return nil
 }
 
+// keepsQuorum blocks if the monitors would lose their majority without those on this and other disrupted nodes.
 func (q *query) keepsQuorum() *obstacle {
 	own := names(q.own, func(d daemon) bool { return d.monitor })
 	if len(own) == 0 {
@@ -169,7 +171,7 @@ func (q *query) osdsUp() *obstacle {
 	return nil
 }
 
-// recovered requires full redundancy. A node whose own OSD is down need not wait: recovery may depend on its reboot.
+// recovered blocks until Ceph has full redundancy, unless one of this node's OSDs is down: the reboot may be the fix.
 func (q *query) recovered() *obstacle {
 	if len(q.runningOSDs()) == 0 {
 		return nil
@@ -222,32 +224,32 @@ func (q *query) mayStop() *obstacle {
 // emptied blocks until the node's OSDs hold no data. safe-to-destroy agrees even while new copies are being written, so
 // the placement groups must also be clean.
 func (q *query) emptied() *obstacle {
-	doomed := names(q.own, func(d daemon) bool {
+	toErase := names(q.own, func(d daemon) bool {
 		_, exists := q.osds[d.name]
 
 		return exists && len(d.pinned) > 0 && !slices.Contains(q.request.AcceptedLosses, d.name)
 	})
-	if len(doomed) == 0 {
+	if len(toErase) == 0 {
 		return nil
 	}
 
-	if slices.ContainsFunc(doomed, func(name string) bool { return q.osds[name].in() }) {
+	if slices.ContainsFunc(toErase, func(name string) bool { return q.osds[name].in() }) {
 		return blocked(storage.ReasonOSDNotEmpty, "it keeps data on %s. If the other nodes have room for it, move it in the workload cluster with: %s",
-			prose.Names(doomed), prose.ShellWords(append([]string{"kubectl", "-n", q.operator.Namespace, "exec", "deploy/" + operatorApp, "--"}, q.commandLine(osdCommand("out", doomed))...)...))
+			prose.Names(toErase), prose.ShellWords(append([]string{"kubectl", "-n", q.operator.Namespace, "exec", "deploy/" + operatorApp, "--"}, q.commandLine(osdCommand("out", toErase))...)...))
 	}
 
 	if problem := q.current(); problem != nil {
 		return problem
 	}
 
-	safe, problem := q.agrees("safe-to-destroy", doomed)
+	safe, problem := q.agrees("safe-to-destroy", toErase)
 	clean := len(q.status.groupsAre("inactive", "unclean", "stale")) == 0
 
 	if problem != nil || (safe && clean) {
 		return problem
 	}
 
-	return q.notEmpty(doomed)
+	return q.notEmpty(toErase)
 }
 
 func (q *query) notEmpty(osds []string) *obstacle {

@@ -62,7 +62,8 @@ func (s *status) groupsAre(states ...string) []string {
 	return slices.DeleteFunc(states, func(state string) bool { return !present[state] })
 }
 
-// cleanForRook follows the default of Rook's pgHealthyRegex. Source: Rook, pkg/daemon/ceph/client/status.go.
+// cleanForRook reports whether all placement groups match Rook's default pgHealthyRegex
+// (pkg/daemon/ceph/client/status.go).
 func (s *status) cleanForRook() bool {
 	harmful := func(part string) bool {
 		return !slices.Contains([]string{"clean", "scrubbing", "deep", "snaptrim", "snaptrim_wait"}, part)
@@ -99,7 +100,7 @@ type answer struct {
 	problem *obstacle
 }
 
-// commandLine uses the config that the operator writes for itself, as Rook's kubectl plugin does.
+// commandLine returns a ceph command that uses the operator's own config, as Rook's kubectl plugin does.
 func (c *cluster) commandLine(arguments []string) []string {
 	return append([]string{"ceph", fmt.Sprintf("--conf=/var/lib/rook/%[1]s/%[1]s.config", c.namespace)}, arguments...)
 }
@@ -161,7 +162,7 @@ func (c *cluster) decode(into any, command string) *obstacle {
 	return a.problem
 }
 
-// agrees asks a question about OSDs. It reads the exit status, which safe-to-destroy sets only without -f json.
+// agrees reports whether a check such as ok-to-stop exits with 0. With -f json, safe-to-destroy would set no status.
 func (c *cluster) agrees(question string, osds []string) (bool, *obstacle) {
 	a := c.run(osdCommand(question, osds)...)
 

@@ -117,7 +117,7 @@ func daemonOf(deployment *appsv1.Deployment, pods []corev1.Pod) daemon {
 	return d
 }
 
-// operatorFor prefers the operator in the cluster's namespace. One operator can also serve other namespaces.
+// operatorFor returns a ready operator pod, or nil. It prefers the namespace's own, but one can serve other namespaces.
 func operatorFor(namespace string, pods []corev1.Pod) (operator *corev1.Pod) {
 	for i := range pods {
 		pod := &pods[i]

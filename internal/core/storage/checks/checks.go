@@ -45,7 +45,7 @@ type List []Check
 
 const pooledReboots = "pooledReboots"
 
-// All is the registry.
+// All returns every check, each with its mode from the settings.
 func All(settings controlplanev1.StorageChecks) List {
 	pooled := controlplanev1.StorageCheckEnforce
 	if settings.PooledReboots == controlplanev1.AllowPooledReboots {
@@ -66,7 +66,7 @@ func Enforced(tcp *controlplanev1.TalosControlPlane) List {
 	return inMode(tcp, controlplanev1.StorageCheckEnforce)
 }
 
-// OfDeletions leaves out the check that holds only reboots.
+// OfDeletions returns the checks that apply to deleting a Machine: all but the one that blocks only reboots.
 func (l List) OfDeletions() List {
 	return slices.DeleteFunc(slices.Clone(l), func(c Check) bool { return c.Field == pooledReboots })
 }

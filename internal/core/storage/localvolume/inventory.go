@@ -32,7 +32,7 @@ type inventory struct {
 	nodes   []corev1.Node
 }
 
-func read(source storage.Source, disposable []string) (found inventory, err error) {
+func readInventory(source storage.Source, disposable []string) (found inventory, err error) {
 	volumes := &corev1.PersistentVolumeList{}
 	if err := source.List(volumes, ""); err != nil {
 		return found, err
@@ -61,6 +61,7 @@ func read(source storage.Source, disposable []string) (found inventory, err erro
 	return found, err
 }
 
+// volumeOf describes a PersistentVolume. Its data is wanted if it has one of the claims, or is retained without one.
 func volumeOf(pv *corev1.PersistentVolume, claims map[string]types.NamespacedName) (_ volume, wanted bool) {
 	claim, bound := claims[pv.Name]
 	v := volume{name: pv.Name, driver: driverOf(&pv.Spec), claim: claim}
@@ -101,7 +102,7 @@ func lastingClaims(source storage.Source) (map[string]types.NamespacedName, erro
 	return claims, nil
 }
 
-// mayBeOn also compares the node's name, because the Node or its driver's label may be missing.
+// mayBeOn reports whether the volume may be on a node. It also compares names, as the Node or its label may be missing.
 func (v volume) mayBeOn(node *corev1.Node) bool {
 	if v.affinity == nil {
 		return true

@@ -22,17 +22,17 @@ import (
 
 // System is the storage.System of local volumes.
 type System struct {
-	read func() (inventory, error)
+	readInventory func() (inventory, error)
 }
 
 // New returns the local volumes of a cluster, except those of the disposable StorageClasses.
 func New(source storage.Source, settings controlplanev1.StorageChecks) *System {
-	return &System{read: sync.OnceValues(func() (inventory, error) { return read(source, settings.DisposableStorageClasses) })}
+	return &System{readInventory: sync.OnceValues(func() (inventory, error) { return readInventory(source, settings.DisposableStorageClasses) })}
 }
 
 // AtStake describes the claims that the check protects, or returns "" if there are none.
 func (s *System) AtStake() (string, error) {
-	found, err := s.read()
+	found, err := s.readInventory()
 	if err != nil || len(found.volumes) == 0 {
 		return "", err
 	}
@@ -44,7 +44,7 @@ func (s *System) AtStake() (string, error) {
 
 // HoldsData implements storage.System.
 func (s *System) HoldsData(node string) bool {
-	found, err := s.read()
+	found, err := s.readInventory()
 
 	return err != nil || len(found.on(node)) > 0
 }
@@ -67,7 +67,7 @@ func (s *System) Delete(request storage.Request) storage.Verdict {
 
 // Erase implements storage.System.
 func (s *System) Erase(request storage.Request) storage.Verdict {
-	found, err := s.read()
+	found, err := s.readInventory()
 	if err != nil {
 		return unreadable(request.Node, err)
 	}
@@ -78,7 +78,7 @@ func (s *System) Erase(request storage.Request) storage.Verdict {
 
 	for _, v := range found.on(request.Node) {
 		result := storage.LossAccepted()
-		if !v.givenUp(request) {
+		if !v.lossAccepted(request) {
 			result = storage.VolumeVerdict{Result: storage.ResultBlocked, Reason: storage.ReasonLocalVolume, Detail: v.risk()}
 			remedies = append(remedies, v.remedy())
 		}
@@ -95,12 +95,12 @@ func (s *System) Erase(request storage.Request) storage.Verdict {
 	return verdict
 }
 
-// Stored names the claims that Erase would protect.
+// Stored returns the claims whose data may be on the node, except those whose loss the request accepts.
 func (s *System) Stored(request storage.Request) (claims []string, _ error) {
-	found, err := s.read()
+	found, err := s.readInventory()
 
 	for _, v := range found.on(request.Node) {
-		if !v.givenUp(request) {
+		if !v.lossAccepted(request) {
 			claims = append(claims, "claim "+v.claim.String())
 		}
 	}
@@ -108,7 +108,7 @@ func (s *System) Stored(request storage.Request) (claims []string, _ error) {
 	return claims, err
 }
 
-func (v volume) givenUp(request storage.Request) bool {
+func (v volume) lossAccepted(request storage.Request) bool {
 	return slices.Contains(request.AcceptedLosses, v.name) || slices.Contains(request.AcceptedLosses, v.driver)
 }
 

@@ -54,7 +54,7 @@ func placementOf(spec *corev1.PersistentVolumeSpec) placement {
 	switch {
 	case driver == storage.LonghornCSIDriver:
 		return elsewhere
-	case pools(driver):
+	case isPoolingDriver(driver):
 		return hidden
 	case affinity != nil && (directory || len(hostsOf(affinity)) > 0):
 		return pinned
@@ -67,7 +67,7 @@ func placementOf(spec *corev1.PersistentVolumeSpec) placement {
 	}
 }
 
-func pools(driver string) bool {
+func isPoolingDriver(driver string) bool {
 	return slices.ContainsFunc(poolingDrivers, func(part string) bool { return strings.Contains(driver, part) })
 }
 

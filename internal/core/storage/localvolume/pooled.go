@@ -12,7 +12,7 @@ type Pooled struct{ Volumes *System }
 func (p Pooled) Reboot(request storage.Request) storage.Verdict {
 	verdict := storage.Permit(request.Node)
 
-	found, err := p.Volumes.read()
+	found, err := p.Volumes.readInventory()
 	if err != nil {
 		return unreadable(request.Node, err)
 	}
@@ -22,7 +22,7 @@ func (p Pooled) Reboot(request storage.Request) storage.Verdict {
 	}
 
 	for _, v := range found.volumes {
-		if pools(v.driver) {
+		if isPoolingDriver(v.driver) {
 			verdict.Add(storage.VolumeVerdict{
 				Name: v.name, Namespace: v.claim.Namespace, PVC: v.claim.Name, NeedsUser: true,
 				Result: storage.ResultBlocked, Reason: storage.ReasonReplicasHidden, Detail: "has replicas of " + v.driver + " that Ichor cannot see",
@@ -37,7 +37,7 @@ func (p Pooled) Reboot(request storage.Request) storage.Verdict {
 const pooledRemedy = "Add a gate or a hook that waits for their rebuild; docs/how-to/pooled-storage.md has gates for Mayastor and LINSTOR. " +
 	"To accept the risk instead, set spec.nodeOperations.storageChecks.pooledReboots to Allow on the TalosControlPlane"
 
-// Repair is always ok, as a gate holds no repair either.
+// Repair always permits the reboot, just as the gates that would otherwise guard pooled volumes never block a repair.
 func (Pooled) Repair(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
 
 // Delete is always ok.

@@ -22,6 +22,7 @@ const blockDiskOpening = 5 * time.Minute
 
 func (d *disk) block() bool { return d.Type == storage.LonghornBlockDisk }
 
+// indexBlockDisks marks the block disks that a V2 instance manager has had time to open, and has not, as unopenable.
 func indexBlockDisks(s *State, o *Objects) {
 	now := cmp.Or(o.ReadAt, o.CachedAt)
 
@@ -37,8 +38,8 @@ func indexBlockDisks(s *State, o *Objects) {
 	}
 }
 
-// forgetBlockDisks clears the UUIDs of a reinstalled node's block disks at once, so that its first instance manager
-// accepts an empty disk. A disk that kept its data gets its UUID back.
+// forgetBlockDisks plans to clear the UUIDs of a reinstalled node's block disks before the node is ready, so that its
+// first instance manager accepts an empty disk. A disk that kept its data gets its UUID back.
 func (g guard) forgetBlockDisks(h *host, recovery *Recovery) {
 	for _, d := range h.disks {
 		awaited := d.block() && !d.Conditions.ready() && slices.Contains(h.previousDisks(), d.UUID)
@@ -62,7 +63,7 @@ func (c commands) reopenAdvice(d *disk) string {
 	return fmt.Sprintf("check that block disk %s exists on node %s, and have Longhorn open it again with: %s", d.Path, d.host.name, c.reopenCommand(d))
 }
 
-// reopenCommand restarts the V2 instance manager. One that serves volumes is drained, which waits until Longhorn releases it.
+// reopenCommand returns the command that restarts the V2 instance manager: a drain if it serves volumes, else a delete.
 func (c commands) reopenCommand(d *disk) string {
 	if !d.host.usesV2() {
 		return prose.ShellWords("kubectl", "-n", c.namespace, "delete", "pod", d.host.runningManager(dataEngineV2).Name)

@@ -31,7 +31,7 @@ func missingFromDump(s *State, o *Objects) string {
 	return cmp.Or(missingData(s), missingScheduledReplica(s, o))
 }
 
-// missingData finds a volume whose data could be on any node.
+// missingData names the objects that a dump lacks to show where a volume's data is, or returns "".
 func missingData(s *State) string {
 	for i := range s.volumes {
 		switch v := &s.volumes[i]; {
@@ -48,6 +48,7 @@ func missingData(s *State) string {
 	return ""
 }
 
+// missingScheduledReplica names the replicas that a disk's status lists and the dump lacks, or returns "".
 func missingScheduledReplica(s *State, o *Objects) string {
 	known := make(map[string]bool, len(o.Replicas))
 	for i := range o.Replicas {

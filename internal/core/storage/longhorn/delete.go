@@ -24,7 +24,7 @@ func (s *State) Delete(request storage.Request) storage.Verdict {
 	return verdict
 }
 
-// Evacuation checks reboot strategy Evict. It accepts no loss, and passes once no volume needs anything on the node.
+// Evacuation is the check for reboot strategy Evict. It passes once no volume needs the node, and accepts no data loss.
 func (s *State) Evacuation(request storage.Request) storage.Verdict {
 	request.AcceptedLosses = nil
 
@@ -45,6 +45,7 @@ type removal struct {
 	scheduler *scheduler
 }
 
+// removal evaluates losing the node's disks in the operation "delete" or "reboot". With evict, replicas must move.
 func (s *State) removal(request *storage.Request, evict bool, operation string) storage.Verdict {
 	r := removal{state: s, redundancy: redundancy{s, request}, request: request, host: s.hosts.get(request.Node), operation: operation}
 
@@ -114,7 +115,7 @@ func (r *removal) acceptLoss(name string, result storage.VolumeVerdict) storage.
 	return result
 }
 
-// volume evaluates one volume. Even empty replicas move: a volume faults when attached if all their nodes are gone.
+// volume evaluates one volume. Even empty replicas must move: a volume faults on attach if all their nodes are gone.
 func (r *removal) volume(v *volumeState) storage.VolumeVerdict {
 	losesReplica := r.operation == "delete" && v.hasReplicaOn(r.host.name)
 
@@ -130,8 +131,8 @@ func (r *removal) volume(v *volumeState) storage.VolumeVerdict {
 	return pass()
 }
 
-// evictsEmpty reports whether all replicas are empty and can start, so that Longhorn can attach the volume to evict it.
-// It stays true during that attachment, until the replicas are marked healthy.
+// evictsEmpty reports whether Longhorn can evict a volume without data. It must attach the volume for that, so all
+// replicas must be able to start. This stays true during the attachment, until the replicas are marked healthy.
 func (r *removal) evictsEmpty(v *volumeState) bool {
 	if r.scheduler == nil || v.strictLocal() || v.faulted() {
 		return false
@@ -170,7 +171,7 @@ func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	return result
 }
 
-// unreachable evaluates a volume on a node that is down. One other copy suffices: keeping the node protects no more.
+// unreachable evaluates a volume on a node that is down. One other copy suffices, since waiting would add none.
 func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
 	if v.sharded() {
 		return r.state.hosts.tolerates(v, r.request)
@@ -178,7 +179,7 @@ func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
 
 	c := r.redundancy.copies(v)
 	if c.elsewhere == 0 && c.unusable.Reason == "" {
-		return ask(storage.ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
+		return needUser(storage.ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
 	}
 
 	return r.redundancy.require(v, c, 1)
@@ -190,7 +191,7 @@ func (r *removal) reachable(v *volumeState) storage.VolumeVerdict {
 
 	switch {
 	case v.strictLocal():
-		return ask(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so delete it, or %s", r.state.commands.localityAdvice(v))
+		return needUser(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so delete it, or %s", r.state.commands.localityAdvice(v))
 	case r.scheduler == nil && v.sharded():
 		return r.state.hosts.tolerates(v, r.request)
 	case r.scheduler == nil:
@@ -225,11 +226,11 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 	case c.here > 0 && c.elsewhere == 0 && !r.host.runs(v.Spec.DataEngine):
 		return deny(storage.ReasonReplicaStranded, "has its only usable replica on this node, where no instance manager runs, so uncordon node %s and check that one starts", r.host.name)
 	case v.rebuildsDisabled():
-		return ask(storage.ReasonRebuildLimitZero, "cannot be moved, so %s", r.state.commands.rebuildLimitAdvice())
+		return needUser(storage.ReasonRebuildLimitZero, "cannot be moved, so %s", r.state.commands.rebuildLimitAdvice())
 	case slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
 		return replica.Spec.NodeID == r.host.name && r.state.cloneSources[replica.Name]
 	}):
-		return ask(storage.ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
+		return needUser(storage.ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
 	}
 
 	if result := r.evictionStarts(v, c); result.Result != storage.ResultOK {
@@ -251,7 +252,7 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 	return pending(storage.ReasonReplicaOnNode, "its data must move to another node"+v.progressSuffix())
 }
 
-// evictionStarts denies the states in which Longhorn accepts an eviction request but never creates the new replica.
+// evictionStarts blocks in the states in which Longhorn would accept an eviction but never create the new replica.
 func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict {
 	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not a cordoned one.
 	switch owner := r.state.hosts.get(v.Status.OwnerID); {
@@ -265,7 +266,7 @@ func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict
 	// Longhorn's EvictReplicas counts any empty replica as the replacement, even one that cannot be scheduled.
 	needsReplacement := c.here > 0 && !c.rebuildingElsewhere && c.elsewhere < v.Spec.NumberOfReplicas
 	if needsReplacement && slices.ContainsFunc(v.replicas, (*Replica).awaitsLocalDisk) {
-		return ask(storage.ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, "+
+		return needUser(storage.ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, "+
 			"so move the pod, or set dataLocality to disabled %s", r.state.commands.specAdvice(v, "dataLocality", "disabled"))
 	}
 

@@ -27,7 +27,7 @@ type disk struct {
 
 func (d *disk) ready() bool { return d.Conditions.ready() && d.host.ready() }
 
-// verified reports whether the disk is ready by a status that is current.
+// verified reports whether the disk is ready, and its node's longhorn-manager has sampled it since the node started.
 func (d *disk) verified() bool { return d.ready() && d.host.checkDisks().Result == storage.ResultOK }
 
 func (d *disk) evicting() bool { return d.EvictionRequested || d.host.longhorn.Spec.EvictionRequested }

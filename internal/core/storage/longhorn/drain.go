@@ -73,7 +73,7 @@ func checkEngine(s *State, v *volumeState, node string) storage.VolumeVerdict {
 	}
 
 	if v.Spec.DataEngine == dataEngineV2 && v.runsOn(node) && v.Status.CurrentNodeID != node && v.operation() == pass() {
-		return ask(storage.ReasonVolumeAttached, "serves node %s from an engine on this node, so move the engine %s",
+		return needUser(storage.ReasonVolumeAttached, "serves node %s from an engine on this node, so move the engine %s",
 			v.Status.CurrentNodeID, s.commands.specAdvice(v, "engineNodeID", ""))
 	}
 
@@ -82,7 +82,7 @@ func checkEngine(s *State, v *volumeState, node string) storage.VolumeVerdict {
 	for _, t := range v.lastingTickets(node) {
 		switch t.Type {
 		case ticketManual:
-			return ask(storage.ReasonVolumeAttached, "was attached to this node in Longhorn's UI or API, which no drain undoes, so %s", s.commands.detachAdvice(v, t))
+			return needUser(storage.ReasonVolumeAttached, "was attached to this node in Longhorn's UI or API, which no drain undoes, so %s", s.commands.detachAdvice(v, t))
 		case ticketRestore, ticketEviction, ticketRebuild:
 			// These can last forever, and resume after a reboot. A restore that is copying data blocks as an operation.
 		default:
@@ -99,7 +99,7 @@ func (t Ticket) wait() storage.VolumeVerdict {
 	return pending(storage.ReasonVolumeBusy, fmt.Sprintf("waiting for its %s to finish (attachment ticket %s)", task, t.ID))
 }
 
-// lastReplica blocks if Longhorn's PodDisruptionBudget protects the volume's replica here, unless it may go offline.
+// lastReplica checks a volume whose last replica is here. Longhorn blocks the drain for it, unless it may go offline.
 func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
 	policy := b.state.settings.v1[settingDrainPolicy]
 	released := policy == policyAlwaysAllow || (policy == policyAllowIfStopped && v.detached())
@@ -124,8 +124,8 @@ func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
 // intact reports whether Longhorn's records show all data on the replica.
 func (r *Replica) intact() bool { return r.Spec.HealthyAt != "" && r.Spec.FailedAt == "" }
 
-// KeptBudget explains why Longhorn will never release the node's instance managers to a drain, or returns "". It leaves
-// out the last replica of a volume that goes down with the node, which the verdict reports.
+// KeptBudget returns why Longhorn will keep the PodDisruptionBudget of the node's instance managers during a drain, or
+// "". It omits one cause, which the verdict reports: the last replica of a volume that goes down with the node.
 func (s *State) KeptBudget(request storage.Request) string {
 	policy := s.settings.v1[settingDrainPolicy]
 

@@ -46,7 +46,7 @@ func (g guard) otherCopy(v *volumeState, l loss) storage.VolumeVerdict {
 		return g.hosts.tolerates(v, &storage.Request{Node: l.node, Disrupted: l.disrupted})
 	}
 
-	result := ask(storage.ReasonNoHealthyReplicaElsewhere, "has no complete replica on another ready disk, so restore one")
+	result := needUser(storage.ReasonNoHealthyReplicaElsewhere, "has no complete replica on another ready disk, so restore one")
 
 	for _, r := range v.replicas {
 		d := g.disks.readyDiskOf(r)
@@ -72,7 +72,7 @@ func (s *State) Erase(request storage.Request) storage.Verdict {
 	return s.evaluateVolumes(request.Node, volumesAtRisk(s, &request), func(v *volumeState) storage.VolumeVerdict { return s.guard().erase(v, &request) })
 }
 
-// erase checks that erasing the node loses none of a volume's data, even on a disk that Longhorn has not identified.
+// erase checks that the volume keeps a copy if the node is erased. A replica may also be on an unidentified disk there.
 func (g guard) erase(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	stored := v.storedOn(request.Node)
 	mayHaveMovedHere := g.hosts.get(request.Node).hasUnknownDisk() && slices.ContainsFunc(v.replicas, g.disks.onMissingDisk)
@@ -86,7 +86,7 @@ func (g guard) erase(v *volumeState, request *storage.Request) storage.VolumeVer
 		return result
 	}
 
-	return ask(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, "+
+	return needUser(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, "+
 		"or accept the loss by adding %s to the Machine annotation %s", v.Name, bootstrapv1.AcceptDataLossAnnotation)
 }
 
@@ -99,7 +99,7 @@ func volumesAtRisk(s *State, request *storage.Request) []*volumeState {
 
 	var volumes []*volumeState
 
-	// Both lists have the same order, so only the first remaining volume of the node can be the next one.
+	// h.volumes is sorted like s.volumes, so one pass finds its members by comparing with the next one only.
 	usesNode := h.volumes
 
 	for i := range s.volumes {

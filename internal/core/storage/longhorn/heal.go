@@ -107,7 +107,7 @@ func (h *host) changedDisk(before Baseline) *disk {
 	})
 }
 
-// recovering returns what Longhorn still lacks on the node.
+// recovering returns what Longhorn still lacks on the rebooted node, or "" once it has recovered.
 func (h *host) recovering(before Baseline) string {
 	switch {
 	case h.cordoned():

@@ -12,7 +12,7 @@ import (
 
 type hostIndex map[string]*host
 
-// get never returns nil.
+// get returns the host with a name, or an empty one if it is unknown.
 func (hosts hostIndex) get(name string) *host {
 	if h := hosts[name]; h != nil {
 		return h
@@ -59,7 +59,7 @@ func (h *host) reachable() bool { return h.kubernetes != nil && h.kubernetes.Sta
 
 func (h *host) ready() bool { return h.reportedReady() && h.manager != managerDown }
 
-// reportedReady trusts the Longhorn node's Ready condition, which stays true while all Longhorn managers are down.
+// reportedReady reports whether the Node and the Longhorn node are Ready. That stays true if all managers are down.
 func (h *host) reportedReady() bool {
 	if !h.reachable() || h.longhorn == nil {
 		return false
@@ -86,7 +86,7 @@ func (h *host) runningManager(dataEngine string) *InstanceManager {
 	})
 }
 
-// isStorageNode ignores health, so that an outage does not lower the number of replicas that verdicts require.
+// isStorageNode reports whether the node accepts replicas, healthy or not, so that an outage lowers no requirement.
 func (h *host) isStorageNode() bool {
 	if h.joining() {
 		return true
@@ -97,7 +97,7 @@ func (h *host) isStorageNode() bool {
 	return registered && h.longhorn.Spec.AllowScheduling && slices.ContainsFunc(h.disks, func(d *disk) bool { return d.AllowScheduling })
 }
 
-// mayHoldReplicas is also true for a new Node that Longhorn has yet to register, or to start a manager pod on.
+// mayHoldReplicas reports whether the Node has a Longhorn disk, or is new and may still get one.
 func (h *host) mayHoldReplicas() bool {
 	registering := h.longhorn == nil && (h.hasManagerPod || !h.reachable())
 

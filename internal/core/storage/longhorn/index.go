@@ -82,8 +82,8 @@ func countNodes(s *State) {
 	}
 }
 
-// indexDisks finds where each disk is. One that was moved to another path or node has several records with its UUID,
-// and only the most credible one describes it.
+// indexDisks maps each disk UUID to its record. A disk that was moved to another path or node has several records, and
+// the one with the highest credibility is used.
 func indexDisks(s *State) {
 	for _, d := range s.disks.all {
 		if known := s.disks.byID[d.UUID]; d.UUID != "" && (known == nil || d.credibility() > known.credibility()) {

@@ -82,6 +82,7 @@ func addLostDisk(s *State, h *host, uuid string) *lostDisk {
 	return s.disks.lost[uuid]
 }
 
+// add records a replica on the lost disk. guarded is the guard's verdict on losing that replica.
 func (l *lostDisk) add(r *Replica, guarded storage.VolumeVerdict) {
 	l.unfailed = l.unfailed || r.Spec.FailedAt == ""
 
@@ -95,9 +96,10 @@ func (l *lostDisk) add(r *Replica, guarded storage.VolumeVerdict) {
 	}
 }
 
-// needed reports whether any replica on the disk fails the guard.
+// needed reports whether the disk may hold the last copy of a volume.
 func (l *lostDisk) needed() bool { return len(l.lastReplicas) > 0 || l.unknown.Result != "" }
 
+// onLostDisk reports whether a replica's disk has changed, or is missing from a node whose disks are all identified.
 func onLostDisk(s *State, r *Replica) bool {
 	if r.Spec.NodeID == "" || r.Spec.DiskID == "" {
 		return false
@@ -110,7 +112,7 @@ func onLostDisk(s *State, r *Replica) bool {
 	return s.hosts.get(r.Spec.NodeID).knowsItsDisks()
 }
 
-// knowsItsDisks is false while a disk that Longhorn has yet to identify may turn out to be a missing one.
+// knowsItsDisks reports whether the node is ready and all its disks have a UUID. One without could be a missing disk.
 func (h *host) knowsItsDisks() bool {
 	return h.ready() && !slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == "" })
 }
@@ -122,10 +124,10 @@ func (v *volumeState) complete(r *Replica) bool {
 	return r.Spec.NodeID != "" && (v.healthy(r) || (!hasData && r.empty()))
 }
 
-// harmful is false if only failed replicas remain of the disk. Longhorn ignores those.
+// harmful reports whether the lost disk needs attention: not if only failed replicas remain, which Longhorn ignores.
 func (l *lostDisk) harmful() bool { return l.record != nil || l.unfailed || len(l.lastReplicas) > 0 }
 
-// denyLost blocks because of a lost disk. The Detail is the remedy.
+// denyLost returns a verdict that blocks because of a lost disk, with the remedy as its Detail.
 func denyLost(s *State, l *lostDisk) storage.VolumeVerdict {
 	mount := "mount the original disk of node " + l.host.name
 	if l.record != nil && l.record.block() {
@@ -134,14 +136,14 @@ func denyLost(s *State, l *lostDisk) storage.VolumeVerdict {
 
 	switch {
 	case len(l.lastReplicas) > 0:
-		return ask(storage.ReasonDiskChanged, "%s, restore any other storage node that is down, or accept the loss by deleting the volumes that "+
+		return needUser(storage.ReasonDiskChanged, "%s, restore any other storage node that is down, or accept the loss by deleting the volumes that "+
 			"have their last replica on it: %s", mount, prose.Names(l.lastReplicas))
 	case l.needed():
 		return deny(storage.ReasonDiskChanged, "%s, or keep its replicas for now, because one of their volumes %s", mount, l.unknown.Detail)
 	case slices.Contains(l.host.previousDisks(), l.uuid):
 		return deny(storage.ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
 	case s.cached || s.dump:
-		return ask(storage.ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
+		return needUser(storage.ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
 			"cluster prints: %s", mount, l.uuid, prose.ShellWords("clusterctl", "ichor", "storage", "check", "--node", l.host.name, "--for", "delete"))
 	}
 
@@ -150,7 +152,7 @@ func denyLost(s *State, l *lostDisk) storage.VolumeVerdict {
 		commands = append(commands, s.commands.forgetCommand(l.record))
 	}
 
-	return ask(storage.ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
+	return needUser(storage.ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
 }
 
 func (c commands) forgetCommand(d *disk) string {

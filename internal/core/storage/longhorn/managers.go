@@ -25,6 +25,7 @@ const (
 	managerCurrent
 )
 
+// indexManagers derives from Longhorn's pods whether each node's manager is current, and has sampled its disks.
 func indexManagers(s *State, o *Objects) {
 	s.lacksPods = o.Dump && len(o.ManagerPods)+len(o.InstanceManagerPods) == 0
 	if s.lacksPods {
@@ -110,7 +111,7 @@ func (s *State) Managed() bool {
 	return false
 }
 
-// checkManager is unknown unless the node's longhorn-manager keeps its objects current. The Detail is the remedy.
+// checkManager passes if the node's longhorn-manager keeps its objects current. Otherwise it is unknown, with a remedy.
 func (h *host) checkManager() storage.VolumeVerdict {
 	result := storage.VolumeVerdict{Result: storage.ResultUnknown, Reason: storage.ReasonManagerDown}
 
@@ -128,7 +129,7 @@ func (h *host) checkManager() storage.VolumeVerdict {
 	return result
 }
 
-// checkDisks is unknown unless the status of the node's disks is current. The Detail is the remedy.
+// checkDisks passes if the status of the node's disks is current. Otherwise it is unknown, with a remedy.
 func (h *host) checkDisks() storage.VolumeVerdict {
 	if result := h.checkManager(); result.Result != storage.ResultOK || h.sampledDisks {
 		return result
@@ -137,8 +138,8 @@ func (h *host) checkDisks() storage.VolumeVerdict {
 	return storage.VolumeVerdict{Result: storage.ResultUnknown, Reason: storage.ReasonManagerDown, Detail: "wait until an instance manager has run for a minute on node " + h.name}
 }
 
-// checkStatus is unknown if the volume may be in use while no manager records which replicas receive its writes. A
-// detached volume cannot change, because only its manager attaches it.
+// checkStatus passes if a volume's status is current. It is unknown if the volume may be in use while its managers are
+// not running. A detached volume always passes, because it cannot change until a manager attaches it.
 func (hosts hostIndex) checkStatus(v *volumeState) storage.VolumeVerdict {
 	if v.detached() {
 		return pass()

@@ -42,8 +42,8 @@ func (v *volumeState) usedOnlyByJobs() bool {
 	return len(workloads) > 0 && !slices.ContainsFunc(workloads, func(w Workload) bool { return w.Type != "Job" })
 }
 
-// staysDetached blocks on a volume that Longhorn itself would attach while its last replica is cordoned or down, with
-// lasting effect.
+// staysDetached checks that Longhorn will not attach the volume by itself while its last replica is cordoned or down.
+// Such an attachment would hang, or leave the volume faulted.
 func (b reboot) staysDetached(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
 	settings := v.settings
 	cordonEvicts := settings[settingDrainPolicy] == policyEvict || settings[settingDrainPolicy] == policyEvictLastReplica
@@ -53,12 +53,12 @@ func (b reboot) staysDetached(v *volumeState, reason storage.Reason) storage.Vol
 	case v.faulted():
 	case v.Spec.Standby:
 		// Longhorn never detaches a standby volume, and never salvages one.
-		return ask(reason, "is a standby volume with no replica on another node, so activate it, or %s", b.state.commands.replicasAdvice(v, v.Spec.NumberOfReplicas+1))
+		return needUser(reason, "is a standby volume with no replica on another node, so activate it, or %s", b.state.commands.replicasAdvice(v, v.Spec.NumberOfReplicas+1))
 	case b.state.kubernetesNodes == 1:
 	case cordonEvicts && v.rebuildsDisabled():
-		return ask(reason, "would be attached for an eviction that cannot finish, so %s", b.state.commands.rebuildLimitAdvice())
+		return needUser(reason, "would be attached for an eviction that cannot finish, so %s", b.state.commands.rebuildLimitAdvice())
 	case rebuildsOffline && !settings.enabled(settingAutoSalvage, ""):
-		return ask(reason, "would be attached for an offline rebuild while its only replica is down, and stay faulted, so turn on %s %s",
+		return needUser(reason, "would be attached for an offline rebuild while its only replica is down, and stay faulted, so turn on %s %s",
 			settingAutoSalvage, b.state.commands.patchAdvice("settings", settingAutoSalvage, "true", "value"))
 	}
 

@@ -61,7 +61,7 @@ func (b reboot) verdict() storage.Verdict {
 	})
 }
 
-// knownPurge ignores a status that may be outdated, for the checks that do not wait for a longhorn-manager.
+// knownPurge blocks during a snapshot purge, but passes if the volume's status may be outdated, instead of waiting.
 func (hosts hostIndex) knownPurge(v *volumeState) storage.VolumeVerdict {
 	if hosts.checkStatus(v) != pass() {
 		return pass()
@@ -149,7 +149,7 @@ func (b reboot) volume(v *volumeState) storage.VolumeVerdict {
 	return b.adviseOnlyNode(v, b.redundancy.require(v, c, b.redundancy.required(v)))
 }
 
-// adviseOnlyNode names the downtime that lets the only node, or the only one with disks, reboot.
+// adviseOnlyNode changes a blocked result's remedy to allowing downtime, if no other node can hold replicas.
 func (b reboot) adviseOnlyNode(v *volumeState, result storage.VolumeVerdict) storage.VolumeVerdict {
 	switch {
 	case result.Result == storage.ResultOK:
@@ -168,13 +168,13 @@ func (b reboot) onlyReplica(v *volumeState) storage.VolumeVerdict {
 	case !v.strictLocal() && policy.SingleReplica == bootstrapv1.SingleReplicaAllowStopped:
 		return b.offline(v, storage.ReasonOnlyReplicaOnNode)
 	case !v.strictLocal():
-		return ask(storage.ReasonOnlyReplicaOnNode,
+		return needUser(storage.ReasonOnlyReplicaOnNode,
 			"has its only replica on this node, so set TalosStorage spec.reboot.singleReplica to AllowStopped, or %s", b.state.commands.replicasAdvice(v, 2))
 	case policy.StrictLocal != bootstrapv1.StrictLocalAllowWithAcknowledgement:
-		return ask(storage.ReasonStrictLocal,
+		return needUser(storage.ReasonStrictLocal,
 			"is strict-local, so set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement, or %s", b.state.commands.localityAdvice(v))
 	case !slices.Contains(b.request.Acknowledged, v.Name):
-		return ask(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
+		return needUser(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
 			v.Name, bootstrapv1.AcknowledgeStrictLocalAnnotation)
 	}
 

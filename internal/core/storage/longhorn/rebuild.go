@@ -90,14 +90,14 @@ func (hosts hostIndex) recordedReplicas(v *volumeState) int {
 	})
 }
 
-// attainableReplicas allows one replica on each node, or as many as are placed, which soft anti-affinity permits.
+// attainableReplicas returns how many replicas the volume can have: one per node, or more if that many are placed.
 func (b rebuilds) attainableReplicas(v *volumeState) int {
 	placed := lists.Count(v.replicas, func(r *Replica) bool { return b.state.hosts.get(r.Spec.NodeID).kubernetes != nil })
 
 	return min(v.Spec.NumberOfReplicas, max(b.state.replicaNodes, placed))
 }
 
-// await blocks on a degraded volume. The Detail is the remedy, which needs the user if no rebuild will start.
+// await returns the verdict that blocks on a degraded volume. Its remedy needs the user if no rebuild will start.
 func (b rebuilds) await(v *volumeState, deletedNode string) storage.VolumeVerdict {
 	const reason = storage.ReasonVolumeDegraded
 
@@ -111,24 +111,24 @@ func (b rebuilds) await(v *volumeState, deletedNode string) storage.VolumeVerdic
 
 	switch {
 	case v.rebuildsDisabled():
-		return ask(reason, "%s", b.state.commands.rebuildLimitAdvice())
+		return needUser(reason, "%s", b.state.commands.rebuildLimitAdvice())
 	case stranded >= 0:
-		return ask(reason, "undo its manual attachment to deleted node %s: %s", v.tickets[stranded].NodeID, b.state.commands.detachAdvice(v, v.tickets[stranded]))
+		return needUser(reason, "undo its manual attachment to deleted node %s: %s", v.tickets[stranded].NodeID, b.state.commands.detachAdvice(v, v.tickets[stranded]))
 	case !v.detached():
 	case v.Spec.OfflineRebuilding == offlineDisabled:
-		return ask(reason, "attach it to let Longhorn %s, or enable its offlineRebuilding %s", goal, enable())
+		return needUser(reason, "attach it to let Longhorn %s, or enable its offlineRebuilding %s", goal, enable())
 	case !v.rebuildsOffline():
-		return ask(reason, "attach it or enable offline replica rebuilding to let Longhorn %s", goal)
+		return needUser(reason, "attach it or enable offline replica rebuilding to let Longhorn %s", goal)
 	case b.state.hosts.recordedReplicas(v) >= v.Spec.NumberOfReplicas:
-		return ask(reason, "attach it to let Longhorn check its replicas")
+		return needUser(reason, "attach it to let Longhorn check its replicas")
 	}
 
 	if d := b.state.disks.unidentifiedBlockDisk(); d != nil && v.Spec.DataEngine == dataEngineV2 {
-		return ask(reason, "%s", b.state.commands.reopenAdvice(d))
+		return needUser(reason, "%s", b.state.commands.reopenAdvice(d))
 	}
 
 	if obstacle := b.obstacle(v); obstacle != nil {
-		return ask(reason, "it needs a new replica, which %s", obstacle.detail)
+		return needUser(reason, "it needs a new replica, which %s", obstacle.detail)
 	}
 
 	if v.detached() && b.needsOffline(v) {
@@ -138,8 +138,8 @@ func (b rebuilds) await(v *volumeState, deletedNode string) storage.VolumeVerdic
 	return deny(reason, "wait for Longhorn to rebuild it, or check why it cannot")
 }
 
-// obstacle returns the rule by which the existing nodes reject a new replica, or nil. A failed replica may be reused
-// instead, and a node that is missing or not ready may be about to join.
+// obstacle returns the scheduling rule that prevents a new replica for good, or nil. It is also nil if a failed replica
+// may be reused instead, or if a node that is missing or not ready may still join.
 func (b rebuilds) obstacle(v *volumeState) *obstacle {
 	reusable := slices.ContainsFunc(v.replicas, func(r *Replica) bool {
 		return r.Spec.FailedAt != "" && b.state.hosts.get(r.Spec.NodeID).kubernetes != nil

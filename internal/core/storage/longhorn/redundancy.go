@@ -125,6 +125,8 @@ func (n redundancy) usable(v *volumeState, r *Replica) storage.VolumeVerdict {
 	return pass()
 }
 
+// required returns how many healthy replicas a volume must have on other nodes: the policy's number, or else as many
+// as the volume and the other nodes allow, from 1 to maxAutoRequired.
 func (n redundancy) required(v *volumeState) int {
 	if minimum := n.request.Policy.Reboot.MinHealthyElsewhere; minimum != nil && minimum.Type == intstr.Int {
 		return int(minimum.IntVal)
@@ -167,13 +169,13 @@ func (n redundancy) require(v *volumeState, c copies, required int) storage.Volu
 	case c.changedDisk != nil:
 		return denyLost(n.state, c.changedDisk).Because(c.count(required))
 	case c.colocated:
-		result = ask(storage.ReasonColocatedReplicas, "spread the replicas that share a node")
+		result = needUser(storage.ReasonColocatedReplicas, "spread the replicas that share a node")
 	case c.here+c.unprovenHere+c.elsewhere >= v.Spec.NumberOfReplicas:
-		result = ask(storage.ReasonVolumeDegraded, "%s", n.state.commands.replicasAdvice(v, c.here+c.unprovenHere+required))
+		result = needUser(storage.ReasonVolumeDegraded, "%s", n.state.commands.replicasAdvice(v, c.here+c.unprovenHere+required))
 	case len(n.state.joining) > 0 && registered <= required:
 		result = deny(storage.ReasonVolumeDegraded, "wait for Longhorn to add a disk on %s; if this persists, check longhorn-manager there", prose.Names(n.state.joining))
 	case c.here+c.elsewhere >= n.state.replicaNodes && !n.state.hosts.awaitsReplacementNode(v):
-		result = ask(storage.ReasonVolumeDegraded, "add a storage node, because each one has a replica already")
+		result = needUser(storage.ReasonVolumeDegraded, "add a storage node, because each one has a replica already")
 	default:
 		result = rebuildsOf(n.state).await(v, c.deletedNode)
 	}

@@ -104,7 +104,7 @@ func recoverNode(s *State, h *host, recovery *Recovery) {
 	}
 }
 
-// mayForget reports whether a changed record may adopt the new file system. Longhorn then rejects the old one there.
+// mayForget reports whether a changed disk's old UUID may be cleared, after which Longhorn rejects the old file system.
 func (disks diskIndex) mayForget(d *disk) bool {
 	if disks.moved(d) {
 		return disks.byID[d.UUID].verified()

@@ -48,7 +48,7 @@ func newScheduler(s *State, request *storage.Request) *scheduler {
 	for _, d := range s.disks.all {
 		h := d.host
 
-		nodeAccepts := result.stays(h) && !h.cordoned() && h.longhorn.Status.Conditions.schedulable()
+		nodeAccepts := result.remainsUsable(h) && !h.cordoned() && h.longhorn.Status.Conditions.schedulable()
 		if nodeAccepts && d.enabled() && d.Conditions.ready() {
 			result.targets = append(result.targets, *d)
 		}
@@ -57,7 +57,7 @@ func newScheduler(s *State, request *storage.Request) *scheduler {
 	return result
 }
 
-func (s *scheduler) stays(h *host) bool {
+func (s *scheduler) remainsUsable(h *host) bool {
 	return h.name != s.request.Node && h.ready() && !slices.Contains(s.request.Disrupted, h.name)
 }
 
@@ -108,7 +108,7 @@ func (s *scheduler) placement(v *volumeState) placement {
 		}
 
 		intact := r.Spec.Active && r.Spec.FailedAt == ""
-		if intact && s.stays(d.host) && !d.evicting() {
+		if intact && s.remainsUsable(d.host) && !d.evicting() {
 			p.used = append(p.used, d)
 		}
 	}
@@ -121,7 +121,7 @@ func (s *scheduler) placement(v *volumeState) placement {
 		p.shareNode = false
 
 		for _, shard := range v.shards {
-			if h := s.state.hosts.get(shard.Spec.NodeID); s.stays(h) {
+			if h := s.state.hosts.get(shard.Spec.NodeID); s.remainsUsable(h) {
 				p.used = append(p.used, &disk{host: h})
 			}
 		}
@@ -130,8 +130,8 @@ func (s *scheduler) placement(v *volumeState) placement {
 	return p
 }
 
-// place finds disks for all missing replicas, because Longhorn evicts only from a volume that is otherwise complete. If
-// it fails, it returns the rule that excluded the most suitable disk.
+// place reserves disks for all of a volume's missing replicas, because Longhorn evicts only from an otherwise complete
+// volume. It returns nil on success, and otherwise the last rule that excluded a disk.
 func (s *scheduler) place(v *volumeState) *obstacle {
 	for p := s.placement(v); len(p.used) < p.wanted; {
 		var best *disk
@@ -166,6 +166,7 @@ func (s *scheduler) place(v *volumeState) *obstacle {
 
 func (d *disk) unscheduled() int64 { return d.StorageMaximum - d.StorageReserved - d.StorageScheduled }
 
+// violatedRule returns the first scheduling rule that excludes the disk, or allRulesMet.
 func (p *placement) violatedRule(d *disk) int {
 	spec := &p.volume.Spec
 	node := d.host.longhorn

@@ -19,8 +19,8 @@ func deny(reason storage.Reason, format string, arguments ...any) storage.Volume
 	return storage.VolumeVerdict{Result: storage.ResultBlocked, Reason: reason, Detail: fmt.Sprintf(format, arguments...)}
 }
 
-// ask blocks until the user applies the remedy.
-func ask(reason storage.Reason, format string, arguments ...any) storage.VolumeVerdict {
+// needUser returns a verdict that blocks until the user applies the remedy in the message.
+func needUser(reason storage.Reason, format string, arguments ...any) storage.VolumeVerdict {
 	result := deny(reason, format, arguments...)
 	result.NeedsUser = true
 

@@ -27,6 +27,7 @@ func (v *volumeState) faulted() bool     { return v.Status.Robustness == "faulte
 func (v *volumeState) sharded() bool     { return v.Spec.DataLayout.Type == "sharded" }
 func (v *volumeState) strictLocal() bool { return v.Spec.DataLocality == "strict-local" }
 
+// used reports whether the volume may hold data, because it is or has been attached. A sharded volume always counts.
 func (v *volumeState) used() bool {
 	return v.sharded() || v.attached() || slices.ContainsFunc(v.replicas, func(r *Replica) bool { return !r.empty() })
 }

@@ -16,18 +16,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// NeedsConsent reports whether the user must name the disk first.
+// NeedsConsent reports whether the placement destroys data or is unsafe, so that the user must name its disk first.
 func (p Placement) NeedsConsent() bool { return p.Overwrites || p.risk != "" }
 
-// Consent holds the placements that need it.
+// Consent holds the placements that need the user's consent.
 type Consent []Placement
 
-// ConsentFor selects them.
+// ConsentFor returns the placements that need the user's consent.
 func ConsentFor(placements []Placement) Consent {
 	return xslices.Filter(placements, Placement.NeedsConsent)
 }
 
-// Missing returns a reason and a message unless the value of the annotation overwrite-disks names every disk.
+// Missing returns a reason and a message that ask for consent, or "" if overwrite-disks names every disk.
 func (c Consent) Missing(annotation string) (reason, message string) {
 	descriptions := xslices.Map(c, Placement.String)
 

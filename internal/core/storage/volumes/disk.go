@@ -101,7 +101,7 @@ func (d Disk) attached() bool {
 
 func (d Disk) hasPath(path string) bool { return path == d.Path || slices.Contains(d.Links, path) }
 
-// holdsData reports whether anything is on the disk. An empty GPT is nothing.
+// holdsData reports whether the disk has partitions or a format. An empty GPT does not count.
 func (d Disk) holdsData() bool {
 	return d.UnknownTable || len(d.Partitions) > 0 || (d.Format != "" && d.Format != formatGPT)
 }

@@ -33,7 +33,7 @@ func (s Status) identified() bool { return s.Phase == PhaseReady && s.UUID != ""
 
 func (s Status) identity() Identity { return Identity{ID: s.ID, UUID: s.UUID, Disk: s.DiskName} }
 
-// With adds the volumes that are ready for the first time. Swap has no data to lose.
+// With returns k plus the volumes that are ready for the first time. It skips swap, which has no data to lose.
 func (k Known) With(statuses Statuses) Known {
 	for _, status := range statuses {
 		if status.identified() && !k.Has(status.ID) && !strings.HasPrefix(status.ID, constants.SwapVolumePrefix) {
@@ -49,7 +49,7 @@ func (k Known) Within(statuses Statuses) Known {
 	return xslices.Filter(k, func(known Identity) bool { return statuses.Of(known.ID).Phase != "" })
 }
 
-// Accepting takes each replacement for the volume. A volume that is missing, or exists twice, stays as it is known.
+// Accepting returns k with each replaced volume's new identity. A volume that is missing or exists twice is unchanged.
 func (k Known) Accepting(statuses Statuses) Known {
 	accepted := slices.Clone(k)
 

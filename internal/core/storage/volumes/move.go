@@ -38,12 +38,12 @@ func (k Known) Names() string {
 	return prose.InOrder(xslices.Map(k, func(volume Identity) string { return volume.ID + " on " + volume.Disk }))
 }
 
-// Has reports whether a volume of that name is among them.
+// Has reports whether k includes the volume with the ID.
 func (k Known) Has(id string) bool {
 	return slices.ContainsFunc(k, func(volume Identity) bool { return volume.ID == id })
 }
 
-// Remaining returns the statuses of the volumes that are still partitions. A whole disk is only left, not erased.
+// Remaining returns the statuses of k's partitions that still exist. Whole disks are omitted, because none is erased.
 func (k Known) Remaining(statuses Statuses) Statuses {
 	return xslices.Filter(statuses, func(status Status) bool {
 		return status.Partition && slices.ContainsFunc(k, func(volume Identity) bool { return volume.UUID == status.UUID })

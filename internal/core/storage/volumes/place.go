@@ -47,8 +47,8 @@ func Briefly(placements []Placement) string {
 	return prose.InOrder(xslices.Map(placements, Placement.Brief))
 }
 
-// taking returns the placement of a volume that Talos writes to a disk.
-func taking(volume string, size uint64, d Disk) Placement {
+// placementOn returns the placement of a volume that Talos writes to a disk.
+func placementOn(volume string, size uint64, d Disk) Placement {
 	switch {
 	case d.attached():
 		return Placement{Volume: volume, Disk: d, Overwrites: true, outcome: "MAY OVERWRITE a workload's volume, which is attached as"}
@@ -65,7 +65,7 @@ func taking(volume string, size uint64, d Disk) Placement {
 
 func gigabytes(size uint64) string { return fmt.Sprintf("%.1f GB", float64(size)/1e9) }
 
-func (r request) without(format string, args ...any) Placement {
+func (r request) unplaced(format string, args ...any) Placement {
 	return Placement{Volume: r.id, Fails: true, outcome: "gets no disk, because " + fmt.Sprintf(format, args...)}
 }
 
@@ -129,7 +129,7 @@ func (l layout) placePartition(r request) Placement {
 			l[i].UnknownTable = false
 			l[i].Partitions = append(slices.Clip(d.Partitions), space)
 
-			placement := taking(r.id, space.Size, d)
+			placement := placementOn(r.id, space.Size, d)
 			placement.creates = true
 
 			return placement
@@ -137,10 +137,10 @@ func (l layout) placePartition(r request) Placement {
 	}
 
 	if len(rejected) == 0 {
-		return r.without("none matches its selector")
+		return r.unplaced("none matches its selector")
 	}
 
-	return r.without("%s", prose.InOrder(rejected))
+	return r.unplaced("%s", prose.InOrder(rejected))
 }
 
 // placeWhole places a whole-disk volume, whose selector must match one disk. Used and read-only disks count as matches.
@@ -153,7 +153,7 @@ func (l layout) placeWhole(r request) Placement {
 	for i, d := range l {
 		matches, err := d.matchesWhole(r.DiskSelector().ValueOrZero())
 		if err != nil {
-			return r.without("Talos cannot evaluate its selector for a whole disk: %v", err)
+			return r.unplaced("Talos cannot evaluate its selector for a whole disk: %v", err)
 		}
 
 		if matches {
@@ -164,11 +164,11 @@ func (l layout) placeWhole(r request) Placement {
 
 	switch {
 	case only == nil:
-		return r.without("none matches its selector")
+		return r.unplaced("none matches its selector")
 	case len(paths) > 1:
-		p := r.without("a whole-disk volume needs exactly one match, and its selector matches %s", prose.Names(paths))
+		p := r.unplaced("a whole-disk volume needs exactly one match, and its selector matches %s", prose.Names(paths))
 		p.Disk = *only
-		p.Overwrites = taking(r.id, only.Size, *only).Overwrites
+		p.Overwrites = placementOn(r.id, only.Size, *only).Overwrites
 		p.outcome += "; Talos before 1.12.5 takes"
 
 		if p.Overwrites {
@@ -179,10 +179,10 @@ func (l layout) placeWhole(r request) Placement {
 	case only.Format == r.format:
 		return Placement{Volume: r.id, Disk: *only, outcome: "reuses, with the data on it,"}
 	case only.Format != "" && only.Format != "swap":
-		return r.without("%s holds %s, not %s", only.Path, only.Format, r.format)
+		return r.unplaced("%s holds %s, not %s", only.Path, only.Format, r.format)
 	}
 
-	placement := taking(r.id, only.Size, *only)
+	placement := placementOn(r.id, only.Size, *only)
 	only.Format = r.format
 	only.UnknownTable = false
 

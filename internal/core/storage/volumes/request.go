@@ -81,7 +81,7 @@ func (r request) grows() bool {
 	return r.Grow().ValueOr(r.wholeDisk() || r.id == constants.EphemeralPartitionLabel)
 }
 
-// limit is the absolute maxSize. Talos ignores a relative one when it orders or grows volumes.
+// limit returns the absolute maxSize, or MaxUint64. Talos ignores a relative one when it orders or grows volumes.
 func (r request) limit() uint64 { return cmp.Or(r.MaxSize().ValueOrZero(), math.MaxUint64) }
 
 func (r request) minSize() uint64 {

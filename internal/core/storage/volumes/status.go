@@ -103,7 +103,7 @@ func (s Statuses) Unready() Statuses {
 	return append(xslices.Filter(s, Status.Failed), pending...)
 }
 
-// Failed reports whether any volume has.
+// Failed reports whether any volume has failed.
 func (s Statuses) Failed() bool { return slices.ContainsFunc(s, Status.Failed) }
 
 // Problem describes the volumes that cannot be used, or returns "".

@@ -47,8 +47,8 @@ func PlanOf(namespace string, clusters ...string) string {
 	return ForCluster(Command("plan"), namespace, "")
 }
 
-// WithFlags sets flags, which are pairs of a name and a value, in each Command of a message. It also names the binary
-// that works without clusterctl.
+// WithFlags sets flags, given as pairs of a name and a value, in each Command of a message. It also replaces
+// "clusterctl ichor" with clusterctl-ichor, which works without clusterctl.
 func WithFlags(message string, flags ...string) string {
 	return setFlags(message, "clusterctl-ichor", flags)
 }
@@ -76,19 +76,19 @@ func setFlags(message, binary string, flags []string) string {
 	})
 }
 
-// WithCredentials makes the commands of talosctl and kubectl in a message use a workload cluster's files. A message
-// that has commands for that cluster names it before the first.
+// WithCredentials adds --talosconfig to the talosctl commands in a message, and --kubeconfig to the kubectl commands
+// that follow the words "workload cluster". Earlier kubectl commands are for the management cluster.
 func WithCredentials(message, talosconfig, kubeconfig string) string {
 	const cluster = "workload cluster"
 
-	message = talosctlCommand.ReplaceAllString(message, literal(ShellWords("talosctl", "--talosconfig", talosconfig))+" $1")
+	message = talosctlCommand.ReplaceAllString(message, escapeReplacement(ShellWords("talosctl", "--talosconfig", talosconfig))+" $1")
 
 	before, commands, found := strings.Cut(message, cluster)
 	if !found {
 		return message
 	}
 
-	return before + cluster + kubectlCommand.ReplaceAllString(commands, "${1}"+literal(ShellWords("kubectl", "--kubeconfig", kubeconfig))+" ")
+	return before + cluster + kubectlCommand.ReplaceAllString(commands, "${1}"+escapeReplacement(ShellWords("kubectl", "--kubeconfig", kubeconfig))+" ")
 }
 
-func literal(replacement string) string { return strings.ReplaceAll(replacement, "$", "$$") }
+func escapeReplacement(replacement string) string { return strings.ReplaceAll(replacement, "$", "$$") }

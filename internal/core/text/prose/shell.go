@@ -24,7 +24,7 @@ func ShellWords(arguments ...string) string {
 	return strings.Join(words, " ")
 }
 
-// quote prefers backslashes, because a message may quote the whole command.
+// quote escapes a shell argument with backslashes, since a message may put the command in quotes. Only JSON is quoted.
 func quote(argument string) string {
 	switch {
 	case argument == "":

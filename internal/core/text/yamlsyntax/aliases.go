@@ -37,8 +37,8 @@ func CheckAliases(text []byte) error {
 // AliasBudget is one limit for several texts whose values are kept together. The zero value is ready to use.
 type AliasBudget struct{ spent int }
 
-// Spend is CheckAliases for the next text. It also rejects a text that it cannot measure, because the parser of
-// Kubernetes may accept that.
+// Spend adds what the aliases of a text expand to, and returns an error once the total exceeds the limit. Unlike
+// CheckAliases, it also rejects a text that it cannot parse, because the parser of Kubernetes may accept that.
 func (b *AliasBudget) Spend(text []byte) (err error) {
 	if !bytes.ContainsRune(text, '&') || !mayHaveAlias(text) {
 		return nil
@@ -74,7 +74,7 @@ func hasAmbiguousAnchor(node *yaml.Node) bool {
 	return strings.Contains(node.Anchor, "?") || slices.ContainsFunc(node.Content, hasAmbiguousAnchor)
 }
 
-// mayHaveAlias reports whether a * and a & are followed by the same character. Most files then need no parsing.
+// mayHaveAlias is a cheap test for an alias: a * followed by the same character as an earlier &. Most files have none.
 func mayHaveAlias(text []byte) bool {
 	var startsAnchor [256]bool
 
@@ -104,7 +104,7 @@ func addedByAliases(node *yaml.Node, sizes map[*yaml.Node]int) (added int) {
 	return added
 }
 
-// expandedSize stops counting just above the limit, which an alias to its own parent also gets.
+// expandedSize returns a node's size with aliases expanded, capped just above the limit. A cyclic alias gets the cap.
 func expandedSize(node *yaml.Node, sizes map[*yaml.Node]int) int {
 	const tooLarge, perValue = maxAliasBytes + 1, 16
 

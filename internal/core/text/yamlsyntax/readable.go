@@ -79,7 +79,7 @@ func arrange(node *yaml.Node) {
 	}
 }
 
-// rank puts short values before long ones, between the leading and the trailing keys.
+// rank returns a key's sort position: leading keys, one-line values, other values, and then trailing keys.
 func rank(key, value *yaml.Node) int {
 	leading := slices.Index(leadingKeys, key.Value)
 	trailing := slices.Index(trailingKeys, key.Value)
