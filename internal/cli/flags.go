@@ -61,6 +61,7 @@ func runWithInputFlags(o *input.Options, run func(context.Context) error) func(*
 	}
 }
 
+// checkInputFlags rejects stray arguments and input with neither files nor a kubeconfig, and sets o.Namespace.
 func checkInputFlags(command *cobra.Command, o *input.Options, args []string) error {
 	if len(o.Files) == 0 && len(args) > 0 {
 		return noArguments(command, args)

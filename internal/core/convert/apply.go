@@ -88,6 +88,7 @@ func loadAsTalos(data []byte) (machineryconfig.Provider, error) {
 	return nil, errors.New("is not a document that Talos can read")
 }
 
+// applyOperations applies a JSON patch to a config's legacy document, and keeps the other documents.
 func applyOperations(config machineryconfig.Provider, operations *yaml.Node) (machineryconfig.Provider, error) {
 	roots, err := treesOf(container.NewV1Alpha1(config.RawV1Alpha1()))
 	if err != nil {

@@ -75,7 +75,7 @@ func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
 	case want.Kind == yaml.MappingNode:
 		return d.fields(base, want, tokens)
 	case tokens[len(tokens)-1] == "admissionControl": // the only list in a base config that merges by key
-		d.namedItems(base, want, tokens)
+		d.reduceItemsByName(base, want, tokens)
 	default:
 		d.items(base, want, tokens)
 	}
@@ -162,8 +162,7 @@ func (d *differ) items(base, want *yaml.Node, tokens []string) {
 	}
 }
 
-// namedItems reduces a list whose items merge by name.
-func (d *differ) namedItems(base, want *yaml.Node, tokens []string) {
+func (d *differ) reduceItemsByName(base, want *yaml.Node, tokens []string) {
 	for _, item := range base.Content {
 		name := scalarField(item, "name")
 

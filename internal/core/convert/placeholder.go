@@ -124,7 +124,6 @@ func (s *source) removeLegacySecrets() {
 	s.pruned = true
 }
 
-// placeholderBundle returns a bundle whose secrets are all placeholder.
 func placeholderBundle() *secrets.Bundle {
 	pair := &x509.PEMEncodedCertificateAndKey{Crt: []byte(placeholder), Key: []byte(placeholder)}
 

@@ -39,6 +39,7 @@ var (
 	errMergeNode  = errors.New("the merge key << needs a map")
 )
 
+// copy returns a deep copy of a node with its aliases and merge keys expanded, within the size and depth limits.
 func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
 	e.nodes += 1 + len(node.Value)/bytesPerNode
 	e.line = node.Line
@@ -211,7 +212,6 @@ func prune(root *yaml.Node, pointer string) bool {
 	return yamlsyntax.RemoveChild(yamlsyntax.Find(root, merge.JoinPointer(tokens[:last])), tokens[last])
 }
 
-// scalarField returns the value of a scalar field, or "".
 func scalarField(node *yaml.Node, key string) string {
 	if _, value := yamlsyntax.Child(node, key); value != nil && value.Kind == yaml.ScalarNode && !yamlsyntax.IsNull(value) {
 		return value.Value

@@ -259,6 +259,7 @@ func typeMismatchMessage(node *yaml.Node, kind reflect.Kind) string {
 	return "want " + want
 }
 
+// structure converts a YAML map to the JSON of struct type t, and records an error for unknown or forbidden fields.
 func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any {
 	out := map[string]any{}
 	fields := fieldsOf(t)

@@ -152,6 +152,7 @@ func decodeAll(sources []*source) ([]config.Document, bool) {
 
 var oldMachineTypes = map[string]string{"init": "controlplane", "join": "worker"}
 
+// reduce generates the base config for a complete config's cluster and secrets, and subtracts it from the documents.
 func (c *converter) reduce(legacy *source, file []*source, documents []config.Document, order int) error {
 	provider, err := container.New(documents...)
 	if err != nil {
@@ -205,7 +206,6 @@ func (c *converter) subtract(base, provider machineryconfig.Provider, legacy *so
 	return nil
 }
 
-// addRemovals records the deletions that a differ has collected.
 func (c *converter) addRemovals(d *differ, provider machineryconfig.Provider, order int) {
 	for _, each := range d.removed {
 		// Rendering replaces this section with the document, and carries the installer image over.

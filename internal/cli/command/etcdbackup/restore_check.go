@@ -139,7 +139,6 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 	return fmt.Errorf("to proceed, run: %s", r.etcd.restoreCommand(r.source.name, append(r.consentFlags(), "--confirm="+confirmation)...))
 }
 
-// consentFlags returns the flags that the user has already given.
 func (o RestoreOptions) consentFlags() (flags []string) {
 	if o.SkipCACheck {
 		flags = append(flags, "--skip-ca-check")

@@ -114,6 +114,7 @@ func (o *CommandOptions) printPlan(plan *Plan) error {
 	return err
 }
 
+// resume rolls back, finishes or continues a stored migration, as the flags select, and prints the next step.
 func (o *CommandOptions) resume(ctx context.Context, journal *Journal, cluster *clusterv1.Cluster) (err error) {
 	journal.Report = func(message string) { _, _ = fmt.Fprintln(o.Out, prose.Printable(message)) } // A closed terminal must not stop a migration.
 

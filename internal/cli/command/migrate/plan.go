@@ -243,6 +243,7 @@ func (p *planner) keepMachineTemplate(template *controlplanev1.TalosControlPlane
 	}
 }
 
+// createObjects adds the steps that create Ichor's shared objects. It returns the control plane, which starts paused.
 func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 	model := p.model
 
@@ -279,6 +280,7 @@ func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 	return controlPlane
 }
 
+// switchMachines adds the steps that give each Machine an Ichor TalosConfig, and give the old Secrets new owners.
 func (p *planner) switchMachines() {
 	for _, m := range p.model.Members {
 		machine := &p.machines[slices.IndexFunc(p.machines, func(machine clusterv1.Machine) bool { return machine.Name == m.Name })]

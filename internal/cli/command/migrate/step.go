@@ -120,6 +120,7 @@ func (s *Step) redactIfSecret(err error) error {
 	return err
 }
 
+// await checks once for the state in s.Await. It returns what it is still waiting for, or "" if that is reached.
 func (s *Step) await(ctx context.Context, c client.Client, key client.ObjectKey) (string, error) {
 	if s.Await == DeploymentUpToDate {
 		deployment := &clusterv1.MachineDeployment{}

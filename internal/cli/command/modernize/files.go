@@ -57,6 +57,7 @@ func (f Files) edit(kind string, change editor) (Files, error) {
 	return edited, nil
 }
 
+// editDocument edits a YAML object of the kind, in its list style and line ends. Any other text is returned as is.
 func editDocument(text []byte, kind string, change editor) ([]byte, error) {
 	var root yaml.Node
 

@@ -125,22 +125,21 @@ func (r ExplainResult) text() string {
 			fmt.Fprintf(&b, "\n%s\n", document)
 		}
 
-		fmt.Fprintf(&b, "  %s: %s\n    set by  %s\n", value.Path, oneLine(value.Value), value.SetBy)
+		fmt.Fprintf(&b, "  %s: %s\n    set by  %s\n", value.Path, quoteIfEmptyOrMultiline(value.Value), value.SetBy)
 
 		for _, used := range value.Uses {
 			fmt.Fprintf(&b, "    uses    %s\n", used)
 		}
 
 		for _, covered := range value.Covered {
-			fmt.Fprintf(&b, "    covers  %s from %s\n", oneLine(covered.Value), covered.SetBy)
+			fmt.Fprintf(&b, "    covers  %s from %s\n", quoteIfEmptyOrMultiline(covered.Value), covered.SetBy)
 		}
 	}
 
 	return b.String()
 }
 
-// oneLine keeps a value of several lines from breaking the layout.
-func oneLine(value string) string {
+func quoteIfEmptyOrMultiline(value string) string {
 	if value == "" || strings.ContainsAny(value, "\n\t") {
 		return fmt.Sprintf("%q", value)
 	}

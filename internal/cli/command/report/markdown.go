@@ -14,7 +14,6 @@ import (
 // maxBackticks limits a run of backticks, because GitHub does not recognize very long code delimiters.
 const maxBackticks = 16
 
-// printableLine returns text as one printable line of limited length.
 func printableLine(text string) string {
 	text = prose.InLine(strings.ToValidUTF8(text, "\ufffd"))
 	text = strings.ReplaceAll(text, strings.Repeat("`", maxBackticks), strings.Repeat(`\u0060`, maxBackticks))

@@ -34,6 +34,7 @@ type explanation struct {
 	notices  []fleet.Notice
 }
 
+// explain renders a machine's masked config with the origin of each value. Failures become notices or findings.
 func (s *server) explain(r *request, m machine) explanation {
 	result := explanation{notices: r.Notices(fleet.ConfigKinds...)}
 	if r.Set.Live && slices.ContainsFunc(result.notices, lacksData) {

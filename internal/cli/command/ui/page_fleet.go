@@ -129,6 +129,7 @@ func findingViews(findings []*analysis.Finding) []findingView {
 	})
 }
 
+// summarize builds a Cluster's overview: its versions, status and headline, and the nodes that run or are next.
 func summarize(r *request, plan clusterPlan) clusterSummary {
 	cluster := plan.cluster
 	state := plan.State(plan.cluster)

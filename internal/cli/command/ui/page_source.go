@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
@@ -112,13 +113,11 @@ var conflictWarning = regexp.MustCompile(` (/machine/\S+): .*` + string(rules.Co
 
 // conflictOf returns the warning that a legacy field's setting is also in a separate document, or "" if there is none.
 func conflictOf(value analysis.ExplainedValue, warnings []string) string {
-	for _, warning := range warnings {
-		if found := conflictWarning.FindStringSubmatch(warning); found != nil && value.Document == merge.LegacyKind && strings.HasPrefix(value.Path+"/", found[1]+"/") {
-			return warning
-		}
-	}
+	return lists.First(warnings, func(warning string) bool {
+		found := conflictWarning.FindStringSubmatch(warning)
 
-	return ""
+		return found != nil && value.Document == merge.LegacyKind && strings.HasPrefix(value.Path+"/", found[1]+"/")
+	})
 }
 
 func patchFacts(patch *bootstrapv1.TalosConfigPatch) []fact {

@@ -108,6 +108,7 @@ func (s *server) storagePage(r *request) page {
 	return page{Template: "storage", Title: "Storage of " + r.cluster.Name, Tab: "storage", View: view}
 }
 
+// fill sets the page's table: a page of nodes as columns, and their volumes as rows, the least healthy first.
 func (v *storageView) fill(r *request, state fleet.Storage) {
 	overview := state.Overview()
 	v.TotalNodes = len(overview.Nodes)

@@ -23,7 +23,6 @@ type tryView struct {
 	Form  form.Field
 }
 
-// documentSchema is the schema of an item of a patch's spec.documents.
 func (s *server) documentSchema() *apiextensions.JSONSchemaProps {
 	return s.Rules.Schema(bootstrapv1.GroupVersion.WithKind(fleet.KindPatch)).Properties["spec"].Properties["documents"].Items.Schema
 }

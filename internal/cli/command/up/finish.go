@@ -85,6 +85,7 @@ func hostLines(changed map[string][]string) []string {
 	})
 }
 
+// changeOf returns what the run did to the node on the named host, such as "Rebooted", or "" if nothing.
 func changeOf(name string, before, after snapshot) string {
 	old := before.machineOn(name)
 	m := after.machineOn(name)

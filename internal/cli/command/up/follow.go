@@ -184,6 +184,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	return f.checkFinished(reading, s)
 }
 
+// checkFinished reports whether the run is done, and fails if it is blocked or stalled. A watch period delays both.
 func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool, err error) {
 	watchEnds := f.run.watchEnds(s)
 	blockers := f.last.blockers()

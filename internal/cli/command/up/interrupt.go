@@ -73,6 +73,7 @@ func (s snapshot) leftovers(since time.Time) progress {
 	return xslices.Map(effects, func(effect string) line { return line{name: prose.Names(hostsOf[effect]), detail: effect} })
 }
 
+// configLeftover says whether a node's last config change stays or is reverted, or returns "" if there is no news.
 func configLeftover(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
 	record := &state.Record
 	trial := &state.History.Trial

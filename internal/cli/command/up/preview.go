@@ -133,6 +133,7 @@ func sideOf(objects map[manifest.Ref]*unstructured.Unstructured) analysis.Side {
 	return analysis.Side{Findings: found, Subjects: found.Subjects(func(string) {})}
 }
 
+// addDiffs adds each machine's diff to the preview's text, and records the reboots and replacements that it causes.
 func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending []analysis.MachineDiff) {
 	var shown []analysis.MachineDiff
 

@@ -222,6 +222,7 @@ func operationStatus(row schedule.Row) line {
 	}
 }
 
+// hostStatus returns the line of a Machine whose TalosHost is not ready.
 func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
 	status := lineFor("Preparing its config", reason, conditions.GetMessage(host, infrastructurev1.ReadyCondition), m)
@@ -283,6 +284,7 @@ func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	return !hasNode && (record.Adopted || unclaimed)
 }
 
+// nodeStatus returns the line of a Machine whose host is ready and that runs no operation. row is from the plan.
 func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row schedule.Row) line {
 	hasNode := m.Status.NodeRef.IsDefined()
 	assessed := row.Reason != "" && row.Reason != controlplanev1.NodesUnknownReason
@@ -376,6 +378,7 @@ func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 // rolloutName names the line about a failed change, which concerns all pools. No object can have that name.
 const rolloutName = "Rollout"
 
+// controlPlaneStatus returns the line for what the nodes' lines do not show. It is the zero line if nothing is pending.
 func (s snapshot) controlPlaneStatus() line {
 	tcp := &s.controlPlane
 	tcpPlan := tcp.Status.Plan

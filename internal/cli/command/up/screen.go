@@ -89,6 +89,7 @@ func newScreen(terminal io.Writer) *screen {
 	return s
 }
 
+// draw shows a frame. Each row is an empty progress bar whose label reads its text from the current frame.
 func (s *screen) draw(f frame) {
 	s.frame.Store(&f)
 	s.total.SetTotal(int64(f.total), false)

@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
@@ -38,6 +39,7 @@ type snapshot struct {
 	lease map[string]disruption.Entry
 }
 
+// observe reads the Cluster and its objects. If the Cluster does not exist, the snapshot is empty.
 func (r *run) observe(ctx context.Context) (snapshot, error) {
 	var (
 		s           snapshot
@@ -109,11 +111,7 @@ func (s snapshot) machineOf(object manifest.Ref) *clusterv1.Machine {
 }
 
 func (s snapshot) row(m *clusterv1.Machine) schedule.Row {
-	if i := slices.IndexFunc(s.plan.Nodes, func(row schedule.Row) bool { return row.Machine == m.Name }); i >= 0 {
-		return s.plan.Nodes[i]
-	}
-
-	return schedule.Row{}
+	return lists.First(s.plan.Nodes, func(row schedule.Row) bool { return row.Machine == m.Name })
 }
 
 // adopted reports whether any host ran its node before Ichor claimed it.

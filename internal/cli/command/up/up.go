@@ -265,6 +265,7 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 	return pruneLater, r.prune(ctx, first)
 }
 
+// review prints what the run would change, and asks for consent to the disruptions. conflicting comes from checkAge.
 func (r *run) review(ctx context.Context, c *changes, now snapshot, conflicting []string) error {
 	pending := r.compareWithNodes(ctx, now)
 

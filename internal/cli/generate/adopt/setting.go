@@ -50,6 +50,7 @@ var splitMaps = []string{"Config/machine/kubelet/extraArgs", "KubeletConfig/extr
 // orderedKinds are evaluated in the order of their documents, which therefore stay together.
 var orderedKinds = []string{"KubeAuthorizerConfig", "LinkAliasConfig"}
 
+// settingsOf splits a converted patch into the smallest settings that can move to a shared patch separately.
 func settingsOf(result *convert.Result) ([]setting, error) {
 	var documents []map[string]any
 

@@ -24,6 +24,7 @@ type system struct {
 	installer            bootstrapv1.InstallerSpec
 }
 
+// system returns a node's Talos version and image. What the node reports overrides the config's installer image.
 func (m *Member) system() system {
 	s := system{version: m.talos.String(), schematicID: m.installer.SchematicID, installer: m.installer.Installer}
 

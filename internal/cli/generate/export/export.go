@@ -118,6 +118,7 @@ func (c *collector) addReferenced(ctx context.Context, ref clusterv1.ContractVer
 	}
 }
 
+// noteReferences records the patches, hosts and Secrets that an object refers to, and adds a patch's ConfigMaps.
 func (c *collector) noteReferences(ctx context.Context, object *unstructured.Unstructured) {
 	for _, path := range []string{"spec", "spec.template.spec", "spec.talosConfigSpec"} {
 		refs, _, _ := unstructured.NestedSlice(object.Object, strings.Split(path+".patchRefs", ".")...)

@@ -150,6 +150,7 @@ func (c *conversion) read(position int, document convert.Document) {
 	}
 }
 
+// rewrite replaces an object's output with its conversion, or with its text after switching the references in it.
 func (c *conversion) rewrite(o *object) {
 	var text string
 

@@ -133,6 +133,7 @@ func (t *translation) carryImage(o *object) error {
 	return nil
 }
 
+// useInstall sets spec.install and regenerates the base config, so that the patch need not hold the disk and image.
 func (t *translation) useInstall(install bootstrapv1.InstallSpec) error {
 	t.spec.Install = install
 

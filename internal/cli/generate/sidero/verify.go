@@ -88,6 +88,7 @@ func (t *translation) references() machineconfig.References {
 	return machineconfig.NewReferences(objects)
 }
 
+// compare fails for each difference between the old config and Ichor's. An added image only causes a warning.
 func (t *translation) compare(rendered []byte) error {
 	old, err := convert.Encode(t.patched)
 	before, beforeErr := configchange.Parse(old)

@@ -126,7 +126,7 @@ func (m MachineDiff) ChangeLines() []string {
 		lines = append(lines, fmt.Sprintf("%s %s (%s)", cmp.Or(change.Type, configchange.Modified), prose.InLine(change.Path), EffectText(change.Effect)))
 
 		if shownAsObjects := change.holdsManifests && len(m.Objects) > 0; !shownAsObjects {
-			lines = append(lines, indented(change.valueLines())...)
+			lines = append(lines, indented(change.yamlDiffLines())...)
 		}
 	}
 

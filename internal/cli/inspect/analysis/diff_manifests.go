@@ -52,7 +52,7 @@ func (m MachineDiff) objectLines() []string {
 		var fields []string
 
 		for _, field := range object.Fields {
-			values := FieldDiff{From: field.From, To: field.To}.valueLines()
+			values := FieldDiff{From: field.From, To: field.To}.yamlDiffLines()
 			fields = append(append(fields, prose.InLine(field.Path)), indented(values)...)
 		}
 

@@ -78,6 +78,7 @@ func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Fore
 	return forecast
 }
 
+// addRollout adds to a diff which Machines the rollout replaces, and the effects of infrastructure and replica edits.
 func (c *fileComparison) addRollout(diff *MachineDiff, r groupRollout, old, subject *inventory.Subject) {
 	diff.NewTemplate = r.treatment != controlplane.UpToDate
 	cause := "the new " + strings.Join(r.causes, " and ")

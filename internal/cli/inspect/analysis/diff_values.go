@@ -21,8 +21,7 @@ const (
 	maxValueLines = 100
 )
 
-// valueLines compares the two values as YAML, line by line.
-func (f FieldDiff) valueLines() []string {
+func (f FieldDiff) yamlDiffLines() []string {
 	var lines []string
 
 	add := func(mark string, texts []string) {

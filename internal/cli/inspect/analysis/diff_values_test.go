@@ -22,7 +22,7 @@ func TestValuesAreComparedAsYAMLLines(t *testing.T) {
 		"no values":     {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			NewWithT(t).Expect(strings.Join(FieldDiff{From: tc.from, To: tc.to}.valueLines(), "\n")).To(Equal(tc.want), name)
+			NewWithT(t).Expect(strings.Join(FieldDiff{From: tc.from, To: tc.to}.yamlDiffLines(), "\n")).To(Equal(tc.want), name)
 		})
 	}
 }

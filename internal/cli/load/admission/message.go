@@ -80,7 +80,6 @@ func describe(err *field.Error, object map[string]any) string {
 	return cmp.Or(detail, "is not valid")
 }
 
-// stringAt returns the string in a field, or "".
 func stringAt(value any, path string) string {
 	for _, token := range yamlsyntax.PathTokens(path) {
 		fields, _ := value.(map[string]any)

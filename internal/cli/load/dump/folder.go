@@ -89,6 +89,7 @@ func (f *folder) visit(name string, entry fs.DirEntry, err error) error {
 	return nil
 }
 
+// readMember loads one file of a folder. It skips a file without objects, unless a storage check needs that file.
 func (l *loader) readMember(f *folder, name string) error {
 	file, err := f.Open(name)
 	if err != nil {

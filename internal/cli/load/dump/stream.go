@@ -75,7 +75,7 @@ func (s *stream) skipToDocument() error {
 			s.skip(len(byteOrderMark))
 		case marker.Match(line):
 			s.skip(markerLength)
-		case isBlank(line) || isDirective:
+		case isBlankOrComment(line) || isDirective:
 			if _, err := s.appendLine(nil); err != nil {
 				return err
 			}
@@ -138,8 +138,7 @@ func lineLength(data []byte) int {
 	return len(data)
 }
 
-// isBlank reports whether a peeked line is empty or a comment.
-func isBlank(line []byte) bool {
+func isBlankOrComment(line []byte) bool {
 	content := bytes.TrimLeft(line, " \t")
 	if len(content) == 0 {
 		return len(line) < lookahead // A longer line may have content beyond what was peeked.

@@ -81,7 +81,7 @@ func (r *yamlReader) route(line []byte) (*fragment, error) {
 		return &r.item, r.addItem()
 	case itemOpen && !isTopLevel(line):
 		return &r.item, nil
-	case isBlank(line):
+	case isBlankOrComment(line):
 		return &r.rest, nil
 	}
 
@@ -128,7 +128,7 @@ func (r *yamlReader) finish() error {
 	return r.document.finish(value)
 }
 
-func isTopLevel(line []byte) bool { return len(line) > 0 && line[0] != ' ' && !isBlank(line) }
+func isTopLevel(line []byte) bool { return len(line) > 0 && line[0] != ' ' && !isBlankOrComment(line) }
 
 // keyOf returns the top-level key that line starts with, or "".
 func keyOf(line []byte) string {

@@ -192,6 +192,7 @@ func withoutAwaited(input machineconfig.Input, result *Result) machineconfig.Inp
 	return input
 }
 
+// recordMissing lists the references to missing objects in result, and whether their documents had to be omitted.
 func (r *Renderer) recordMissing(namespace string, refs []missingReference, omitted []machineconfig.ObjectKey, result *Result) {
 	for _, each := range refs {
 		unchecked := "its values are not checked"

@@ -20,6 +20,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/load/topology"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 )
@@ -160,6 +161,7 @@ func Subjects(set *manifest.Set) (subjects []*Subject, others []manifest.Ref, er
 	return subjects, others, errors.Join(errs...)
 }
 
+// origins returns an entry for each Machine and each object that creates machines, with Cluster API's defaults.
 func origins(set *manifest.Set) []origin {
 	var all []origin
 
@@ -223,13 +225,7 @@ func UsesTemplate(set *manifest.Set, template *bootstrapv1.TalosConfigTemplate) 
 
 // ClusterOf returns the Cluster that references the TalosControlPlane, or nil if the set has none.
 func ClusterOf(set *manifest.Set, controlPlane *controlplanev1.TalosControlPlane) *clusterv1.Cluster {
-	for _, cluster := range set.Clusters {
-		if ControlPlaneOf(set, cluster) == controlPlane {
-			return cluster
-		}
-	}
-
-	return nil
+	return lists.First(set.Clusters, func(cluster *clusterv1.Cluster) bool { return ControlPlaneOf(set, cluster) == controlPlane })
 }
 
 // ControlPlaneOf returns the TalosControlPlane that a Cluster references, or nil if the set has none.
@@ -302,6 +298,7 @@ func applyMachineDefaults(labels *map[string]string, spec *clusterv1.MachineSpec
 	}
 }
 
+// subject resolves the origin's Cluster and TalosConfig, which may be embedded, in a template, or an object.
 func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	missing := func(field, kind, name string) *MissingError {
 		return &MissingError{From: o.ref, Field: field, Ref: manifest.Ref{Kind: kind, Namespace: o.ref.Namespace, Name: name}}

@@ -124,6 +124,7 @@ func referencesIn(file string, data []byte) (found []reference) {
 	return found
 }
 
+// referencesBelow returns the paths and URLs in a value. They count only in a kustomization or a built-in plugin.
 func referencesBelow(field string, value any, configuresKustomize bool) (found []reference) {
 	switch value := value.(type) {
 	case string:

@@ -212,6 +212,7 @@ func checkSeparated(location Location, node *yaml.Node) error {
 	return unreadable(`%s: another object or list starts here and repeats %s: separate them with a "---" line`, location, prose.Names(repeated))
 }
 
+// objects returns content as one Object or, if it is a list, its items. namespace is the default namespace.
 func objects(location Location, content map[string]any, node *yaml.Node, namespace string) ([]*Object, error) {
 	u := unstructured.Unstructured{Object: content}
 

@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/admission"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -390,14 +391,8 @@ func kindsOf(group string, rules *admission.Rules) (names []string, version stri
 }
 
 // Find returns an object by namespace and name, or nil.
-func Find[T metav1.Object](objects []T, namespace, name string) (found T) {
-	for _, object := range objects {
-		if object.GetName() == name && object.GetNamespace() == namespace {
-			return object
-		}
-	}
-
-	return found
+func Find[T metav1.Object](objects []T, namespace, name string) T {
+	return lists.First(objects, func(object T) bool { return object.GetName() == name && object.GetNamespace() == namespace })
 }
 
 // In returns copies of the objects in a namespace.

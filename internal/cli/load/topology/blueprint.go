@@ -8,7 +8,6 @@ import (
 	"sigs.k8s.io/cluster-api/exp/topology/scope"
 )
 
-// blueprint collects the class's templates.
 func (e *expansion) blueprint() *scope.ClusterBlueprint {
 	spec := &e.class.Spec
 	blueprint := &scope.ClusterBlueprint{

@@ -126,6 +126,7 @@ func (s *Server) readManifests() error {
 	return nil
 }
 
+// installCRDs installs the CRDs whose digest has changed since the last start, and waits until all are served.
 func (s *Server) installCRDs(ctx context.Context) error {
 	installed := &metav1.PartialObjectMetadataList{}
 	installed.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinitionList"))

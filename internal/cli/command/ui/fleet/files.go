@@ -72,6 +72,7 @@ func ReadFiles(ctx context.Context, options FilesOptions) (*Files, error) {
 	return f, err
 }
 
+// load reads the files, and parses them only if their content differs from the last read.
 func (f *Files) load(context.Context) (*loaded, error) {
 	files := f.options.Manifests
 	files.Stdin = bytes.NewReader(f.options.Stdin)

@@ -174,6 +174,7 @@ func (s *Submission) entries(schema *apiextensions.JSONSchemaProps, in *input, p
 	return entries
 }
 
+// scalar converts an input's text to a boolean, number, string or YAML map. If that fails, it records a Fault.
 func (s *Submission) scalar(schema *apiextensions.JSONSchemaProps, in *input) any {
 	text := strings.TrimSpace(in.text)
 	number, err := strconv.ParseInt(text, 0, 64)
