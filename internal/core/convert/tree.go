@@ -119,7 +119,6 @@ func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 		case key.Kind != yaml.ScalarNode:
 			return errKey
 		case node.Style&yaml.FlowStyle != 0 && isBareKey(key, value):
-
 			return errBareKey
 		case key.ShortTag() == "!!merge":
 			merged = append(merged, value)
