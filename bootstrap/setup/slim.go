@@ -55,8 +55,8 @@ func (s slimmer) machine(in any) (any, error) {
 	s.reference(&spec.Bootstrap.ConfigRef, machine.Name)
 	s.reference(&spec.InfrastructureRef, machine.Name)
 
-	if name := spec.Bootstrap.DataSecretName; name != nil && *name == machine.Name {
-		*name = machine.Name // equal, but now shares its memory
+	if name := spec.Bootstrap.DataSecretName; name != nil {
+		*name = launch.Same(*name, machine.Name)
 	}
 
 	// Control-plane addresses are the endpoints of the talosconfig.
@@ -64,7 +64,7 @@ func (s slimmer) machine(in any) (any, error) {
 		machine.Status.Addresses = nil
 	}
 
-	// A Machine without a version, such as an adopted worker, counts as running that of its kubelet.
+	// Keep the kubelet version, which is used for a Machine without spec.version, such as an adopted worker.
 	var node *corev1.NodeSystemInfo
 	if spec.Version == "" && machine.Status.NodeInfo != nil {
 		node = &corev1.NodeSystemInfo{KubeletVersion: s.Text(machine.Status.NodeInfo.KubeletVersion)}

@@ -36,7 +36,7 @@ func isOfPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
 
-// changeOfStorage allows every change, but warns of one to a volume that nodes may have.
+// changeOfStorage allows every change, but warns if a volume, which may already exist on nodes, is changed or removed.
 func changeOfStorage(_ admission.Request, before, after *bootstrapv1.TalosStorage) (field.ErrorList, []string) {
 	for _, old := range storage.Disks(&before.Spec) {
 		kept := slices.ContainsFunc(storage.Disks(&after.Spec), func(disk storage.Disk) bool {

@@ -26,7 +26,7 @@ func (a crossObjectChecks) clusterConfig(ctx context.Context, before, after *boo
 
 	clusters := &clusterv1.ClusterList{}
 	if err := a.reader.List(ctx, clusters, client.InNamespace(after.Namespace)); err != nil {
-		return nil
+		return nil // A warning is not worth failing the request.
 	}
 
 	return webhook.GoneEtcdFlags(ctx, a.reader, after.Namespace, field, func(patch *bootstrapv1.TalosConfigPatch) bool {

@@ -21,13 +21,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 )
 
-// CanUpdateMachine returns patches for in-place changes. Cluster API replaces the Machine if they miss a change.
+// CanUpdateMachine returns patches for the changes that can be made in place. Any other change replaces the Machine.
 func (e *Extension) CanUpdateMachine(ctx context.Context, request *hooksv1.CanUpdateMachineRequest, response *hooksv1.CanUpdateMachineResponse) {
 	var current, desired bootstrapv1.TalosConfig
 
 	machine := &request.Desired.Machine
 
-	accepted, err := decodeOwn(machine, request.Current.BootstrapConfig, request.Desired.BootstrapConfig, &current, &desired)
+	accepted, err := decodeIchorConfigs(machine, request.Current.BootstrapConfig, request.Desired.BootstrapConfig, &current, &desired)
 	if accepted {
 		accepted, err = e.accepts(ctx, machine, &current.Spec, &desired.Spec, func(m *clusterv1.Machine) bool { return m.Name == request.Current.Machine.Name })
 	}
@@ -47,7 +47,7 @@ func (e *Extension) CanUpdateMachineSet(ctx context.Context, request *hooksv1.Ca
 	set := &request.Desired.MachineSet
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: set.Namespace, Labels: set.Spec.Template.Labels}, Spec: set.Spec.Template.Spec}
 
-	accepted, err := decodeOwn(machine, request.Current.BootstrapConfigTemplate, request.Desired.BootstrapConfigTemplate, &current, &desired)
+	accepted, err := decodeIchorConfigs(machine, request.Current.BootstrapConfigTemplate, request.Desired.BootstrapConfigTemplate, &current, &desired)
 	if accepted {
 		accepted, err = e.accepts(ctx, machine, from, to, func(m *clusterv1.Machine) bool { return isOwnedBy(m, &request.Current.MachineSet) })
 	}
@@ -59,8 +59,8 @@ func (e *Extension) CanUpdateMachineSet(ctx context.Context, request *hooksv1.Ca
 	respond(response, err)
 }
 
-// decodeOwn decodes the bootstrap objects of a request, and reports whether both are Ichor's.
-func decodeOwn(machine *clusterv1.Machine, rawCurrent, rawDesired runtime.RawExtension, current, desired runtime.Object) (bool, error) {
+// decodeIchorConfigs decodes a request's current and desired bootstrap objects, and reports whether both are Ichor's.
+func decodeIchorConfigs(machine *clusterv1.Machine, rawCurrent, rawDesired runtime.RawExtension, current, desired runtime.Object) (bool, error) {
 	if machine.Spec.Bootstrap.ConfigRef.APIGroup != bootstrapv1.GroupVersion.Group {
 		return false, nil
 	}
@@ -77,23 +77,24 @@ func isOwnedBy(machine *clusterv1.Machine, set *clusterv1.MachineSet) bool {
 	return owner != nil && owner.Kind == "MachineSet" && owner.Name == set.Name
 }
 
-func patches(spec, version string, current, desired *bootstrapv1.TalosConfigSpec) (machine, config hooksv1.Patch, err error) {
+// patches returns JSON patches that set the Machine's version and, if it differs, the TalosConfig's spec at specPath.
+func patches(specPath, version string, current, desired *bootstrapv1.TalosConfigSpec) (machine, config hooksv1.Patch, err error) {
 	set := func(path string, value any) (hooksv1.Patch, error) {
 		encoded, err := json.Marshal([]map[string]any{{"op": "add", "path": path, "value": value}})
 
 		return hooksv1.Patch{PatchType: hooksv1.JSONPatchType, Patch: encoded}, err
 	}
 
-	machine, err = set(spec+"/version", version)
+	machine, err = set(specPath+"/version", version)
 
 	if err == nil && !equality.Semantic.DeepEqual(current, desired) {
-		config, err = set(spec, desired)
+		config, err = set(specPath, desired)
 	}
 
 	return machine, config, err
 }
 
-// accepts reads what inplace.Accepts needs to know about the affected Machines.
+// accepts reports whether the Machines that affected selects can be updated in place from current to desired.
 func (e *Extension) accepts(ctx context.Context, machine *clusterv1.Machine, current, desired *bootstrapv1.TalosConfigSpec, affected func(*clusterv1.Machine) bool,
 ) (bool, error) {
 	cluster, tcp, err := e.controlPlaneOf(ctx, machine)

@@ -41,7 +41,7 @@ func New() (*Extension, error) {
 	)
 }
 
-// Attach makes a manager's webhook server serve the hooks too.
+// Attach wraps the manager's webhook server in the extension server, so that it serves the hooks too.
 func (e *Extension) Attach(options *ctrl.Options) {
 	e.server.Server, options.WebhookServer = options.WebhookServer, e.server
 }

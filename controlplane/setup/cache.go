@@ -34,7 +34,7 @@ func cached() map[client.Object]cache.ByObject {
 	}
 }
 
-// isOfCluster reports whether name is that of a cluster-level Secret.
+// isOfCluster reports whether name is that of a cluster-level Secret, such as a bundle, CA or kubeconfig.
 func isOfCluster(name string) bool {
 	return launch.IsClusterSecret(name) || capisecret.HasPurposeSuffix(name)
 }
@@ -62,8 +62,8 @@ func stripNode(in any) (any, error) {
 	return node, nil
 }
 
-// isOurs reports whether a Cluster has a TalosControlPlane. The ClusterCache connects to no others.
-func isOurs(cluster *clusterv1.Cluster) bool {
+// hasTalosControlPlane selects the Clusters that the ClusterCache connects to.
+func hasTalosControlPlane(cluster *clusterv1.Cluster) bool {
 	ref := cluster.Spec.ControlPlaneRef
 
 	return ref.APIGroup == controlplanev1.GroupVersion.Group && ref.Kind == "TalosControlPlane"

@@ -64,8 +64,8 @@ func TestOnlyClustersWithATalosControlPlaneAreConnected(t *testing.T) {
 		return &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{ControlPlaneRef: clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: kind, Name: "n"}}}
 	}
 
-	g.Expect(isOurs(of("controlplane.ichor.maesh.dev", "TalosControlPlane"))).To(BeTrue())
-	g.Expect(isOurs(of("controlplane.cluster.x-k8s.io", "TalosControlPlane"))).To(BeFalse(), "another provider's")
-	g.Expect(isOurs(of("controlplane.cluster.x-k8s.io", "KubeadmControlPlane"))).To(BeFalse())
-	g.Expect(isOurs(&clusterv1.Cluster{})).To(BeFalse(), "machines by hand")
+	g.Expect(hasTalosControlPlane(of("controlplane.ichor.maesh.dev", "TalosControlPlane"))).To(BeTrue())
+	g.Expect(hasTalosControlPlane(of("controlplane.cluster.x-k8s.io", "TalosControlPlane"))).To(BeFalse(), "another provider's")
+	g.Expect(hasTalosControlPlane(of("controlplane.cluster.x-k8s.io", "KubeadmControlPlane"))).To(BeFalse())
+	g.Expect(hasTalosControlPlane(&clusterv1.Cluster{})).To(BeFalse(), "machines by hand")
 }

@@ -135,7 +135,7 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	clusters, err := clustercache.SetupWithManager(ctx, mgr, clustercache.Options{
 		SecretClient:     restconfig.Secrets{Reader: mgr.GetClient()},
 		WatchFilterValue: options.WatchFilter,
-		ClusterFilter:    isOurs,
+		ClusterFilter:    hasTalosControlPlane,
 		Cache:            workloadCache(),
 		Client: clustercache.ClientOptions{
 			QPS: options.ClusterCacheQPS, Burst: options.ClusterCacheBurst, UserAgent: remote.DefaultClusterAPIUserAgent(managerName),
@@ -156,8 +156,8 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	return workload.Clusters{ClusterCache: workload.Limited(clusters), Longhorn: cache}, mgr.Add(cache)
 }
 
-// addNodeOperations shares the control-plane reconciler's caches. It has its own Talos pool, because a pool closes the
-// connections to the Machines that its last caller did not know.
+// addNodeOperations adds the node operations reconciler, which reuses the clients of shared. It needs its own Talos
+// pool, because a pool closes its connections to the Machines that its last caller did not list.
 func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, options *Options) error {
 	pool := talos.NewPool(talos.Options{Clock: shared.Clock})
 	if err := mgr.Add(pool); err != nil {
@@ -180,7 +180,7 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 	return reconciler.SetupWithManager(mgr, options.Concurrency)
 }
 
-// addFormerMembers also needs a pool of its own.
+// addFormerMembers adds the reconciler of former etcd members, with its own Talos pool (see addNodeOperations).
 func addFormerMembers(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, options controller.Options) error {
 	reconciler := &formermembers.Reconciler{
 		Client: shared.Client, APIReader: shared.APIReader, Metadata: shared.Metadata, Recorder: shared.Recorder, Secrets: shared.Secrets,
@@ -190,7 +190,8 @@ func addFormerMembers(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, op
 	return errors.Join(mgr.Add(reconciler.Talos), reconciler.SetupWithManager(mgr, options))
 }
 
-// addHolding names the management cluster by what a manager knows without further permissions.
+// addHolding adds the holding reconciler. Its name for this management cluster uses only data that needs no
+// permissions.
 func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) error {
 	reconciler := &holding.Reconciler{
 		Client: mgr.GetClient(), Clusters: clusters, Recorder: launch.Recorder(mgr, managerName), Name: "the management cluster at " + mgr.GetConfig().Host,

@@ -58,7 +58,7 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 		}
 	}
 
-	if !oldest.IsZero() || !exists(object) {
+	if !oldest.IsZero() || !hasStarted(object) {
 		return oldest, newest
 	}
 
@@ -70,8 +70,8 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 	return wanted, wanted
 }
 
-// exists reports whether the control plane has Machines or was ever bootstrapped.
-func exists(object *controlplanev1.TalosControlPlane) bool {
+// hasStarted reports whether the control plane has Machines or was ever bootstrapped.
+func hasStarted(object *controlplanev1.TalosControlPlane) bool {
 	_, bootstrapped := object.Annotations[controlplanev1.BootstrapAnnotation]
 
 	return bootstrapped || ptr.Deref(object.Status.Replicas, 0) > 0 || ptr.Deref(object.Status.Initialization.ControlPlaneInitialized, false)

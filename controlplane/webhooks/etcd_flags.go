@@ -35,10 +35,10 @@ func (a crossObjectChecks) controlPlane(ctx context.Context, before, after *cont
 
 	clusters := &clusterv1.ClusterList{}
 	if err := a.cached.List(ctx, clusters, client.InNamespace(after.Namespace)); err != nil {
-		return nil
+		return nil // A warning is not worth failing the request.
 	}
 
-	own := slices.DeleteFunc(clusters.Items, func(cluster clusterv1.Cluster) bool {
+	served := slices.DeleteFunc(clusters.Items, func(cluster clusterv1.Cluster) bool {
 		ref := cluster.Spec.ControlPlaneRef
 
 		return ref.APIGroup != controlplanev1.GroupVersion.Group || ref.Name != after.Name
@@ -47,7 +47,7 @@ func (a crossObjectChecks) controlPlane(ctx context.Context, before, after *cont
 	return webhook.GoneEtcdFlags(ctx, a.live, after.Namespace, "spec.talosConfigSpec.configContract", func(patch *bootstrapv1.TalosConfigPatch) bool {
 		referred := slices.ContainsFunc(now.PatchRefs, func(ref bootstrapv1.PatchReference) bool { return ref.Name == patch.Name })
 
-		return referred || slices.ContainsFunc(own, func(cluster clusterv1.Cluster) bool {
+		return referred || slices.ContainsFunc(served, func(cluster clusterv1.Cluster) bool {
 			return targeting.Matches(patch.Spec.ClusterTargeting, patch.Namespace, &cluster)
 		})
 	})

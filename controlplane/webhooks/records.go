@@ -16,7 +16,7 @@ import (
 // keepRecordsPath must match config/controlplane/webhook/keep_records.yaml, which selects the replacements among the updates.
 const keepRecordsPath = "/keep-records"
 
-// keepRecords restores in a replacement what Ichor has recorded on the stored object.
+// keepRecords copies the state that Ichor stored on an object into its replacement, as sent by kubectl replace.
 func keepRecords(_ context.Context, request admission.Request) admission.Response {
 	stored := &unstructured.Unstructured{}
 	replacement := &unstructured.Unstructured{}

@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// checkChoice checks a field whose content follows from the value of a field beside it, as the arguments of a scheduler
-// plugin follow from its name: tag by names that field, and tag choices lists which fields each value has,
-// "A:x,y;B:z,kind=K". The schema says the same; this holds where no API server was asked.
+// checkChoice checks a field whose allowed content depends on a sibling field, as a scheduler plugin's arguments depend
+// on its name. The struct tag "by" names the sibling, and "choices" lists the subfields that each of its values allows:
+// "A:x,y;B:z,kind=K". The CRD schema has the same rule, but not every document passes through an API server.
 func checkChoice(owner reflect.Value, field reflect.StructField, content reflect.Value, at string) error {
-	by, decided := field.Tag.Lookup("by")
-	if !decided {
+	by, dependent := field.Tag.Lookup("by")
+	if !dependent {
 		return nil
 	}
 

@@ -43,7 +43,7 @@ func (p place) key(name string) place {
 func (p place) index(i int) place { return p.key(strconv.Itoa(i)) }
 
 func escapePointer(name string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(name, "~", "~0"), "/", "~1")
+	return strings.ReplaceAll(strings.ReplaceAll(name, "~", "~0"), "/", "~1") // RFC 6901
 }
 
 // talosValuer is implemented by types whose form in Talos differs from that in the API server.
@@ -99,7 +99,7 @@ func (e *talosEncoder) structValue(v reflect.Value, at place) (any, error) {
 		}
 
 		if _, _, refers := Resolves(field); refers {
-			// The field that it stands for comes before it.
+			// A reference field is declared after the field that it supplies, so out already has any literal value.
 			e.resolve(out, v, field, fv, at)
 
 			continue

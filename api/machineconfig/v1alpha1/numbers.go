@@ -13,7 +13,8 @@ import (
 // Numbers that a schema's integers cannot hold (fractions, and integers beyond 63 bits) are integers or strings in the
 // API server and JSON numbers in Talos. Their text is never parsed to a float, so no digit is lost.
 
-// unmarshalNumber reads a number, or a string. What the string holds is the schema's to check.
+// unmarshalNumber decodes a JSON number or string. A number that is not an int32 is kept as a string. The CRD schema
+// validates the content of strings.
 func unmarshalNumber(data []byte, out *intstr.IntOrString) error {
 	if len(data) > 0 && data[0] == '"' {
 		var text string
@@ -42,7 +43,7 @@ func unmarshalNumber(data []byte, out *intstr.IntOrString) error {
 	return nil
 }
 
-// marshalNumber writes what the API server takes: an integer that it can hold as a number, all else as a string.
+// marshalNumber encodes any value that is an int64 as a JSON number, and the rest as strings, as the CRD requires.
 func marshalNumber(v intstr.IntOrString) ([]byte, error) {
 	if v.Type == intstr.String {
 		if i, err := strconv.ParseInt(v.StrVal, 10, 64); err == nil && v.StrVal == strconv.FormatInt(i, 10) {
@@ -53,7 +54,7 @@ func marshalNumber(v intstr.IntOrString) ([]byte, error) {
 	return v.MarshalJSON()
 }
 
-// talosNumber is the number that Talos reads. Text that is no number, such as a duration, stays text.
+// talosNumber returns v as a JSON number if it is numeric, and otherwise, as for a duration, as a string.
 func talosNumber(v intstr.IntOrString) any {
 	text := v.String()
 	if text == "" || (text[0] != '-' && (text[0] < '0' || text[0] > '9')) || !json.Valid([]byte(text)) {

@@ -34,7 +34,7 @@ type DeniedKind struct {
 // DeniedKinds lists the kinds that no patch may hold, by Talos' name, in a fixed order.
 func DeniedKinds() []string { return slices.Sorted(maps.Keys(deniedKinds)) }
 
-// Denied tells of a kind that no patch may hold. It is false for every other, known or not.
+// Denied reports whether patches must not contain documents of this kind. It is false for unknown kinds.
 func Denied(kind string) (DeniedKind, bool) {
 	denied, ok := deniedKinds[kind]
 

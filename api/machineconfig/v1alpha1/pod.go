@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// decodePod reads a Pod in YAML or JSON, strictly, and returns it as it was written, in JSON. Errors carry no value;
-// what a secret text holds is shown by its fields' names at most, and only once it is plain that it is a Pod.
+// decodePod strictly validates a Pod in YAML or JSON, and returns it as JSON without adding defaults. If text is
+// secret, errors never quote its values, and name its fields only after it is known to be a Pod.
 func decodePod(text string, secret bool) (json.RawMessage, error) {
 	content, err := oneDocument(text, "Pod")
 	if err != nil {
@@ -48,8 +48,8 @@ func decodePod(text string, secret bool) (json.RawMessage, error) {
 
 	strict, err := kjson.UnmarshalStrict(data, pod)
 	if err != nil {
-		// The decoder's own words may hold the value.
-		return nil, fmt.Errorf("is not a Pod: %w", misshapen(data, reflect.TypeFor[corev1.Pod](), ""))
+		// The decoder's error may quote a secret value, so it is replaced.
+		return nil, fmt.Errorf("is not a Pod: %w", typeError(data, reflect.TypeFor[corev1.Pod](), ""))
 	}
 
 	if len(strict) > 0 {
@@ -78,7 +78,7 @@ func decodeObject(text string) (json.RawMessage, error) {
 	return data, nil
 }
 
-// oneDocument returns the one YAML document of a text.
+// oneDocument returns the only non-empty YAML document in text. want describes the expected content in errors.
 func oneDocument(text, want string) ([]byte, error) {
 	reader := yamlreader.NewYAMLReader(bufio.NewReader(strings.NewReader(text)))
 

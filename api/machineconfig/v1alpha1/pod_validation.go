@@ -47,9 +47,9 @@ func incompletePod(pod *corev1.Pod) error {
 	return errors.Join(faults...)
 }
 
-// misshapen says which field of an object in JSON has a value of the wrong form, and what its type takes. It shows
-// names of fields and no value. It is for what a decoder has refused.
-func misshapen(data json.RawMessage, t reflect.Type, path string) error {
+// typeError returns an error that names the field of data that does not decode into type t, and the expected type, or
+// nil if data decodes. Unlike the decoder's errors, it never quotes a value.
+func typeError(data json.RawMessage, t reflect.Type, path string) error {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -58,7 +58,7 @@ func misshapen(data json.RawMessage, t reflect.Type, path string) error {
 		return nil
 	}
 
-	within := func(inner error, want string) error {
+	innerOrWant := func(inner error, want string) error {
 		if inner != nil {
 			return inner
 		}
@@ -68,25 +68,25 @@ func misshapen(data json.RawMessage, t reflect.Type, path string) error {
 
 	switch {
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
-		return within(nil, "a "+strings.ToLower(t.Name()))
+		return innerOrWant(nil, "a "+strings.ToLower(t.Name()))
 	case t.Kind() == reflect.Struct:
-		return within(misshapenField(data, t, path), "an object")
+		return innerOrWant(fieldTypeError(data, t, path), "an object")
 	case t.Kind() == reflect.Map:
-		return within(misshapenEntry(data, t, path), "an object")
+		return innerOrWant(entryTypeError(data, t, path), "an object")
 	case t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
-		return within(misshapenItem(data, t, path), "a list")
+		return innerOrWant(itemTypeError(data, t, path), "a list")
 	case t.Kind() == reflect.String:
-		return within(nil, "text")
+		return innerOrWant(nil, "text")
 	case t.Kind() == reflect.Bool:
-		return within(nil, "true or false")
+		return innerOrWant(nil, "true or false")
 	case t.Kind() == reflect.Slice:
-		return within(nil, "base64")
+		return innerOrWant(nil, "base64")
 	default:
-		return within(nil, "a whole number")
+		return innerOrWant(nil, "a whole number")
 	}
 }
 
-func misshapenField(data json.RawMessage, t reflect.Type, path string) error {
+func fieldTypeError(data json.RawMessage, t reflect.Type, path string) error {
 	values := map[string]json.RawMessage{}
 	_ = json.Unmarshal(data, &values) // what is no object has no fields
 
@@ -104,7 +104,7 @@ func misshapenField(data json.RawMessage, t reflect.Type, path string) error {
 			continue
 		}
 
-		if err := misshapen(value, field.Type, at); err != nil {
+		if err := typeError(value, field.Type, at); err != nil {
 			return err
 		}
 	}
@@ -112,12 +112,12 @@ func misshapenField(data json.RawMessage, t reflect.Type, path string) error {
 	return nil
 }
 
-func misshapenEntry(data json.RawMessage, t reflect.Type, path string) error {
+func entryTypeError(data json.RawMessage, t reflect.Type, path string) error {
 	values := map[string]json.RawMessage{}
 	_ = json.Unmarshal(data, &values) // what is no object has no fields
 
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if err := misshapen(values[key], t.Elem(), fmt.Sprintf("%s[%s]", path, key)); err != nil {
+		if err := typeError(values[key], t.Elem(), fmt.Sprintf("%s[%s]", path, key)); err != nil {
 			return err
 		}
 	}
@@ -125,12 +125,12 @@ func misshapenEntry(data json.RawMessage, t reflect.Type, path string) error {
 	return nil
 }
 
-func misshapenItem(data json.RawMessage, t reflect.Type, path string) error {
+func itemTypeError(data json.RawMessage, t reflect.Type, path string) error {
 	var values []json.RawMessage
 	_ = json.Unmarshal(data, &values) // what is no list has no items
 
 	for i, value := range values {
-		if err := misshapen(value, t.Elem(), fmt.Sprintf("%s[%d]", path, i)); err != nil {
+		if err := typeError(value, t.Elem(), fmt.Sprintf("%s[%d]", path, i)); err != nil {
 			return err
 		}
 	}

@@ -120,12 +120,12 @@ func (d *Document) ResolvedSecrets() []string {
 	return out
 }
 
-// walk goes through the document without resolving anything.
+// walk runs the encoder only to collect the document's references, without resolving them.
 func (d *Document) walk() *talosEncoder {
 	enc := &talosEncoder{}
 
 	for _, kind := range d.populated() {
-		// The error is of no interest: it tells of values that cannot be encoded, and TalosJSON reports it.
+		// Encoding errors are ignored here, because TalosJSON reports them.
 		_, _ = enc.value(reflect.ValueOf(d.member(kind)), place{})
 	}
 
@@ -154,7 +154,7 @@ type ReferenceFault struct {
 	Err error
 }
 
-// Error names each reference once.
+// Error lists the path and the problem of each failed reference.
 func (e *ReferenceError) Error() string {
 	lines := make([]string, 0, len(e.Faults))
 	for _, f := range e.Faults {

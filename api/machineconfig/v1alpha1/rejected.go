@@ -77,12 +77,12 @@ type RefusedError struct {
 	Fields []RefusedField
 }
 
-// Error names each field once.
+// Error lists the path of each rejected field and the reason.
 func (e *RefusedError) Error() string {
 	lines := make([]string, 0, len(e.Fields))
 
 	for _, f := range e.Fields {
-		// A message begins with the field as the schema knows it; here the whole path is known.
+		// Message has the form "field: reason". Replace the field with its full path.
 		_, why, _ := strings.Cut(f.Message, ": ")
 		lines = append(lines, f.Path+": "+why)
 	}

@@ -27,8 +27,8 @@ const (
 	FormObject ValueForm = "object"
 )
 
-// Resolves tells of a field of a document's struct whether it says where the value of a field beside it comes from: the
-// JSON name of that field, and the form that the value gets there.
+// Resolves reports whether a struct field is a reference, such as to a Secret, that supplies the value of a sibling
+// field. If so, it returns the sibling's JSON name and the form that the value must have.
 func Resolves(field reflect.StructField) (name string, form ValueForm, ok bool) {
 	name, ok = field.Tag.Lookup("resolves")
 
@@ -50,7 +50,7 @@ type target struct {
 	list   bool // entries are items of the form NAME=value
 }
 
-// resolve sets the field that a reference stands for. A fault is noted and does not end the walk.
+// resolve sets the field of object that the reference v supplies. Errors are collected in e.faults.
 func (e *talosEncoder) resolve(object map[string]any, owner reflect.Value, field reflect.StructField, v reflect.Value, parent place) {
 	at := parent.field(jsonName(field))
 	name, form, _ := Resolves(field)
@@ -72,7 +72,7 @@ func (e *talosEncoder) resolve(object map[string]any, owner reflect.Value, field
 	}
 }
 
-// isList reports whether a field of a struct is a list.
+// isList reports whether the field of owner with this JSON name is a slice.
 func isList(owner reflect.Value, name string) bool {
 	for field := range owner.Type().Fields() {
 		if jsonName(field) == name {
@@ -103,21 +103,21 @@ func (e *talosEncoder) invalid(ref Reference, err error) {
 }
 
 func (e *talosEncoder) single(to target, ref Reference) {
-	if _, plain := to.object[to.name]; plain {
+	if _, hasLiteral := to.object[to.name]; hasLiteral {
 		e.fault(ref, to.name+" is set as well; set one of the two")
 
 		return
 	}
 
-	if value, ok := e.take(ref, to.place, to.form); ok {
+	if value, ok := e.lookUp(ref, to.place, to.form); ok {
 		to.object[to.name] = value
 	}
 }
 
-// entries adds to a map, or to a list of NAME=value.
+// entries adds the referenced values to the target, which is either a map or a list of "NAME=value" strings.
 func (e *talosEncoder) entries(to target, from map[string]ValueSource, at place) {
-	written := len(e.references)
-	plain := map[string]bool{}
+	referencesBefore := len(e.references)
+	literal := map[string]bool{}
 	list, _ := to.object[to.name].([]any)
 
 	object, ok := to.object[to.name].(map[string]any)
@@ -127,11 +127,11 @@ func (e *talosEncoder) entries(to target, from map[string]ValueSource, at place)
 
 	for _, item := range list {
 		name, _, _ := strings.Cut(fmt.Sprint(item), "=")
-		plain[name] = true
+		literal[name] = true
 	}
 
 	for name := range object {
-		plain[name] = true
+		literal[name] = true
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(from)) {
@@ -143,7 +143,7 @@ func (e *talosEncoder) entries(to target, from map[string]ValueSource, at place)
 		}
 
 		switch {
-		case plain[name]:
+		case literal[name]:
 			e.fault(ref, fmt.Sprintf("%s sets %s as well; set it in one of the two", to.name, name))
 
 			continue
@@ -158,14 +158,14 @@ func (e *talosEncoder) entries(to target, from map[string]ValueSource, at place)
 			place = to.place.index(len(list))
 		}
 
-		// Without a value an entry is kept all the same, so that the places of the others are told right.
-		value, _ := e.take(ref, place, to.form)
+		// Add the entry even if it has no value, so that later entries are recorded with the right index.
+		value, _ := e.lookUp(ref, place, to.form)
 		list = append(list, fmt.Sprintf("%s=%s", name, value))
 		object[name] = value
 	}
 
 	switch {
-	case len(e.references) == written: // nothing is added
+	case len(e.references) == referencesBefore: // nothing is added
 	case to.list:
 		to.object[to.name] = list
 	default:
@@ -173,7 +173,7 @@ func (e *talosEncoder) entries(to target, from map[string]ValueSource, at place)
 	}
 }
 
-// items makes a list of which every element comes from elsewhere.
+// items sets the target to the list of the referenced values.
 func (e *talosEncoder) items(to target, from []ValueSource, at place) {
 	list := make([]any, 0, len(from))
 
@@ -183,7 +183,7 @@ func (e *talosEncoder) items(to target, from []ValueSource, at place) {
 			continue
 		}
 
-		if value, ok := e.take(ref, to.place.index(i), to.form); ok {
+		if value, ok := e.lookUp(ref, to.place.index(i), to.form); ok {
 			list = append(list, value)
 		}
 	}
@@ -191,8 +191,9 @@ func (e *talosEncoder) items(to target, from []ValueSource, at place) {
 	to.object[to.name] = list
 }
 
-// take notes a reference and gets its value in the form that Talos wants. A walk that resolves nothing gets none.
-func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool) {
+// lookUp records the reference and returns its value in the given form. It returns false if the encoder only collects
+// references, or if the value is missing or invalid, which it records in e.faults.
+func (e *talosEncoder) lookUp(ref Reference, to place, form ValueForm) (any, bool) {
 	e.references = append(e.references, found{Reference: ref, pointer: to.pointer})
 
 	if !e.resolving {
@@ -211,13 +212,13 @@ func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool)
 		return nil, false
 	}
 
-	most := 0
+	maxBytes := 0
 	if ref.Credential {
 		value = Credential(value)
-		most = MaxCredential
+		maxBytes = MaxCredential
 	}
 
-	if err := CheckValue(value, most); err != nil {
+	if err := CheckValue(value, maxBytes); err != nil {
 		e.invalid(ref, err)
 
 		return nil, false
@@ -249,8 +250,8 @@ func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool)
 	return nil, false
 }
 
-// Credential is the credential in the value of a Secret's key: without the newline with which many tools end a file of
-// one line. A value of several lines, such as a key in PEM, is kept as it is.
+// Credential removes the trailing newline, which many tools add, from a single-line Secret value. It returns a
+// multi-line value, such as a PEM key, unchanged.
 func Credential(value string) string {
 	line, rest, found := strings.Cut(value, "\n")
 	if !found || rest != "" {

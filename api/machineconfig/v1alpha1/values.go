@@ -14,13 +14,13 @@ import (
 // chain of certificates has. Other content is bounded by the machine config, which a Secret of at most 1 MiB holds.
 const MaxCredential = 64 << 10
 
-// CheckValue tells what keeps the value of a Secret's or ConfigMap's key out of a machine config: it is no text in
-// UTF-8, has a NUL, or has more than most bytes, where most is not 0. The error begins with a verb, goes behind the
-// name of the key, and has nothing of the value.
-func CheckValue(value string, most int) error {
+// CheckValue returns an error if a Secret or ConfigMap value cannot be used in a machine config: it is not UTF-8,
+// contains NUL, or exceeds maxBytes (0 means no limit). The error begins with a verb, so that the caller can prefix the
+// key's name, and never quotes the value.
+func CheckValue(value string, maxBytes int) error {
 	switch {
-	case most != 0 && len(value) > most:
-		return fmt.Errorf("has %d bytes, but at most %d are allowed", len(value), most)
+	case maxBytes != 0 && len(value) > maxBytes:
+		return fmt.Errorf("has %d bytes, but at most %d are allowed", len(value), maxBytes)
 	case !utf8.ValidString(value):
 		return errors.New("is not valid UTF-8, which Talos requires here")
 	case strings.Contains(value, "\x00"):
@@ -55,7 +55,7 @@ func unmarshalArguments(data []byte, out *[]string) error {
 	return nil
 }
 
-// talosArguments is a scalar for a list of one: Talos 1.12 knows no lists here.
+// talosArguments returns a single value as a string instead of a list, because Talos 1.12 accepts no lists here.
 func talosArguments(values []string) any {
 	if len(values) == 1 {
 		return values[0]

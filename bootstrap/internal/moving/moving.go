@@ -67,11 +67,11 @@ type attempt struct {
 // unless the failure is persistent.
 func (l *Labeller) Label(ctx context.Context, namespace string, paused []string, keys ...machineconfig.ObjectKey) (*metav1.Condition, error) {
 	var (
-		unlabeled     prose.Findings
-		reason        string
-		exist         bool
-		failed        []error
-		failedBriefly bool
+		unlabeled        prose.Findings
+		reason           string
+		anyExists        bool
+		failed           []error
+		tooEarlyToReport bool
 	)
 
 	for _, key := range keys {
@@ -84,24 +84,24 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 			continue
 		}
 
-		exist = true
+		anyExists = true
 
 		missing, err := l.label(ctx, key, object, len(paused) > 0)
 		if err != nil {
 			failed = append(failed, err)
-			failedBriefly = failedBriefly || missing == (missingLabel{})
+			tooEarlyToReport = tooEarlyToReport || missing == (missingLabel{})
 		}
 
 		if missing != (missingLabel{}) {
 			unlabeled.Add(key.Kind+" "+key.Name, missing.message)
-			reason = max(reason, missing.reason)
+			reason = max(reason, missing.reason) // independent of the order of keys
 		}
 	}
 
 	err := errors.Join(failed...)
 
 	switch {
-	case !exist || failedBriefly:
+	case !anyExists || tooEarlyToReport:
 		return nil, err
 	case unlabeled.Empty():
 		return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionTrue, bootstrapv1.MovableReason, "")), nil
@@ -143,6 +143,8 @@ func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, objec
 	return l.write(ctx, key, object)
 }
 
+// write patches the label onto the object, and records the attempt unless it should be retried. Results are as for
+// label.
 func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata) (missingLabel, error) {
 	next := attempt{version: object.ResourceVersion, at: l.clock.Now()}
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil,

@@ -78,25 +78,25 @@ func (f *Failing) Message(object types.UID, err error) string {
 
 	now := f.clock.Now()
 
-	known := f.objects.GetOrAdd(object, failure{since: now})
+	state := f.objects.GetOrAdd(object, failure{since: now})
 
 	reported := secrets.Denied(err)
-	if reported == "" && now.Sub(known.since) >= ReportDelay {
+	if reported == "" && now.Sub(state.since) >= ReportDelay {
 		reported = PersistentFailure
 	}
 
 	// Errors may vary between retries, so replace a reported message at most once per ReportDelay, and never clear it.
-	if reported != known.reported && (known.reported == "" || (reported != "" && now.Sub(known.reportedAt) >= ReportDelay)) {
-		known.reported = reported
-		known.reportedAt = now
+	if reported != state.reported && (state.reported == "" || (reported != "" && now.Sub(state.reportedAt) >= ReportDelay)) {
+		state.reported = reported
+		state.reportedAt = now
 	}
 
-	f.objects.Add(object, known)
+	f.objects.Add(object, state)
 
-	return known.reported
+	return state.reported
 }
 
-// ReportReadFailure reports a read failure in the object's conditions when due, and returns the error so that it is retried.
+// ReportReadFailure returns fault for a retry. Once Message reports it, it also sets the given conditions to Unknown.
 func (f *Failing) ReportReadFailure(ctx context.Context, writer Writer, before, now pause.Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
 	reported := f.Message(now.GetUID(), fault)
 	if reported == "" {

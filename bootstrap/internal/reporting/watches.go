@@ -81,11 +81,11 @@ func Typed[T client.Object](forObject func(context.Context, T) ([]client.ObjectK
 }
 
 // Metadata watches the Secrets or ConfigMaps of a cache that has their metadata only.
-func Metadata(metadata cache.Cache, kind string, wakes handler.EventHandler, mgr ctrl.Manager) source.Source {
+func Metadata(metadata cache.Cache, kind string, eventHandler handler.EventHandler, mgr ctrl.Manager) source.Source {
 	object := &metav1.PartialObjectMetadata{}
 	object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(kind))
 
-	return source.Kind[client.Object](metadata, object, wakes, predicates.TypedResourceIsChanged[client.Object](mgr.GetScheme(), mgr.GetLogger()))
+	return source.Kind[client.Object](metadata, object, eventHandler, predicates.TypedResourceIsChanged[client.Object](mgr.GetScheme(), mgr.GetLogger()))
 }
 
 // EditedOrResynced accepts resyncs and changes to spec, labels or annotations, and ignores status updates.

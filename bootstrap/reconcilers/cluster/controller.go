@@ -83,8 +83,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return r.report(cluster, next, err)
 }
 
-// recordClusterConfig names the TalosClusterConfig on its Cluster. If the object is lost, renders can then tell that
-// from a Cluster that never had one, instead of falling back to Talos' defaults.
+// recordClusterConfig annotates the Cluster with the name of its TalosClusterConfig. If that object is later lost, the
+// annotation makes renders fail instead of falling back to Talos' defaults.
 func (r *Reconciler) recordClusterConfig(ctx context.Context, cluster *clusterv1.Cluster) error {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.Client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {
@@ -104,8 +104,8 @@ func (r *Reconciler) recordClusterConfig(ctx context.Context, cluster *clusterv1
 	return nil
 }
 
-// responsible reports whether the Cluster has a TalosConfig that this manager reconciles. The Secrets of other Talos
-// providers have the same names, and are theirs until a machine of the cluster has a TalosConfig.
+// responsible reports whether the Cluster has a TalosConfig that this manager reconciles. Until it has one, its Secrets
+// may belong to another Talos provider, which uses the same Secret names.
 func (r *Reconciler) responsible(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
 	labels := watchfilter.Labels(r.WatchFilter)
 	labels[clusterv1.ClusterNameLabel] = cluster.Name
@@ -120,7 +120,7 @@ func (r *Reconciler) responsible(ctx context.Context, cluster *clusterv1.Cluster
 	return len(configs.Items) > 0, nil
 }
 
-// report returns the requeue delay and reports each error once.
+// report turns the result of Keeper.Keep into a reconcile result. It requeues at next, and emits one event per fault.
 func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err error) (ctrl.Result, error) {
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
 		isNew := r.recordIfNew(cluster, fault)
@@ -129,7 +129,7 @@ func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err erro
 		case fault.Again:
 			return ctrl.Result{}, err
 		case isNew:
-			// A watch reports the fix.
+			// No retry is needed: the user's fix triggers a watch.
 			return ctrl.Result{}, reconcile.TerminalError(err)
 		}
 

@@ -78,7 +78,7 @@ func forSecret(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: cluster}}}
 }
 
-// forUnlabelled skips labeled Secrets. The manager's cache reports those once it has the change.
+// forUnlabelled is forSecret for Secrets without the cluster-name label. Labeled Secrets have their own watch.
 func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Request {
 	if object.GetLabels()[clusterv1.ClusterNameLabel] != "" {
 		return nil
@@ -112,7 +112,7 @@ func (r *Reconciler) forUserBundle(ctx context.Context, object client.Object) ([
 	return keys, nil
 }
 
-// forBundleUser handles objects that may use the cluster's bundle.
+// forBundleUser maps an object that may depend on a secrets bundle, such as a Machine, to its Cluster.
 func forBundleUser(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster := clustersecrets.ClusterOfBundleUser(object)
 	if cluster == "" {
@@ -142,7 +142,7 @@ func clusterChanged() predicate.Predicate {
 	return changed
 }
 
-// addressesChanged passes changes of talosconfig endpoints. Only control-plane Machines keep addresses.
+// addressesChanged accepts changes to Machine addresses, which the cache keeps only for control-plane Machines.
 func addressesChanged() predicate.Predicate {
 	addresses := func(object client.Object) clusterv1.MachineAddresses {
 		if machine, ok := object.(*clusterv1.Machine); ok {

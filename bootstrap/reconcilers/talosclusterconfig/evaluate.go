@@ -165,31 +165,31 @@ func (r *Reconciler) evaluateCluster(ctx context.Context, config *bootstrapv1.Ta
 // secretReader reads a Secret at the given version or newer. It returns nil for the zero version.
 type secretReader func(ctx context.Context, name string, version inputs.Version) (*corev1.Secret, error)
 
-// reader reads each Secret at most once, from the cache if that has the requested version.
+// reader returns a secretReader that reads each Secret at most once, from the cache if it has the requested version.
 func (r *Reconciler) reader(seen observation) secretReader {
-	known := map[string]*corev1.Secret{}
+	alreadyRead := map[string]*corev1.Secret{}
 
 	return func(ctx context.Context, name string, version inputs.Version) (*corev1.Secret, error) {
 		if version == (inputs.Version{}) {
 			return nil, nil
 		}
 
-		if secret, ok := known[name]; ok {
+		if secret, ok := alreadyRead[name]; ok {
 			return secret, nil
 		}
 
 		key := client.ObjectKey{Namespace: seen.config.Namespace, Name: name}
-		// The cache has values of a cluster's own Secrets only.
-		_, own := secrets.ClusterOf(name)
+		// The cache has the data of only the Secrets whose names a Cluster reserves, such as its bundle.
+		_, reserved := secrets.ClusterOf(name)
 
 		secret, err := objects.FindSecret(ctx, r.Client, key)
-		if !own || err != nil || inputs.ContentVersion(secret) != version {
+		if !reserved || err != nil || inputs.ContentVersion(secret) != version {
 			if secret, err = objects.FindSecret(ctx, r.APIReader, key); err != nil {
 				return nil, err
 			}
 		}
 
-		known[name] = secret
+		alreadyRead[name] = secret
 
 		return secret, nil
 	}

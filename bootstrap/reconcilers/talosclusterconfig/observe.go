@@ -67,7 +67,7 @@ type clusterState struct {
 	// secrets are the cluster's own, in the order of clustersecrets.Checked.
 	secrets []secretState
 
-	// lost reports whether the bundle does not exist and must not be made again.
+	// lost explains why a missing bundle must not be regenerated, or is empty.
 	lost string
 }
 
@@ -118,6 +118,7 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosClust
 	return seen, r.observeSecrets(ctx, &seen)
 }
 
+// observeSecrets fills in the cache keys of the observation, which contain the versions of the relevant Secrets.
 func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) error {
 	config := seen.config
 	seen.object.config = inputs.Version{UID: config.UID, Generation: config.Generation}
@@ -130,6 +131,7 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 	var ref secretState
 
 	if config.Spec.SecretsRef != nil {
+		// ReferencedSecrets includes secretsRef, so it is always found.
 		at := slices.IndexFunc(seen.object.secrets, func(secret secretState) bool { return secret.name == config.Spec.SecretsRef.Name })
 		ref = seen.object.secrets[at]
 	}

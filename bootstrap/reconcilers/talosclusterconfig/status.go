@@ -31,7 +31,7 @@ func report(config *bootstrapv1.TalosClusterConfig, seen observation, found eval
 	conditions.Set(config, readyCondition(seen, found, bundleFault))
 }
 
-// bundleCondition merges the bundle results, using the worst. The fault is empty unless rendering is blocked.
+// bundleCondition returns the SecretsBundleAvailable condition for all Clusters, and any fault that blocks rendering.
 func bundleCondition(seen observation, found evaluation) (condition metav1.Condition, fault string) {
 	of := func(status metav1.ConditionStatus, reason, message string) metav1.Condition {
 		return reporting.Condition(bootstrapv1.SecretsBundleAvailableCondition, status, reason, message)

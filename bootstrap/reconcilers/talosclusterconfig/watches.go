@@ -77,12 +77,12 @@ func clusterChanged() predicate.Predicate {
 	})
 }
 
-// forConfig returns all TalosClusterConfigs in the namespace.
+// forConfig returns all TalosClusterConfigs in the namespace, because they may compete for the same Cluster.
 func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	return r.matching(ctx, object.GetNamespace(), func(*bootstrapv1.TalosClusterConfig) bool { return true })
 }
 
-// forCluster maps a Cluster to the configs that target it, or that target nothing and list the existing Clusters.
+// forCluster returns the configs that target the Cluster, and those whose NoCluster message lists all Clusters.
 func (r *Reconciler) forCluster(ctx context.Context, cluster *clusterv1.Cluster) ([]client.ObjectKey, error) {
 	return r.matching(ctx, cluster.Namespace, func(config *bootstrapv1.TalosClusterConfig) bool {
 		return targets(config, cluster) || reportsNoCluster(config)
@@ -92,7 +92,7 @@ func (r *Reconciler) forCluster(ctx context.Context, cluster *clusterv1.Cluster)
 func targets(config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster) bool {
 	targeted, err := targeting.Cluster(config.Spec.ClusterTargeting, config.Namespace, cluster)
 
-	return targeted || err != nil
+	return targeted || err != nil // An invalid selector counts as a match.
 }
 
 func reportsNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
@@ -106,7 +106,7 @@ func changedToNoCluster() predicate.Predicate {
 	})
 }
 
-// forSecret handles referenced Secrets and cluster Secrets.
+// forSecret returns the configs that refer to the Secret, or that target the Cluster that reserves its name.
 func (r *Reconciler) forSecret(ctx context.Context, secret client.Object) ([]client.ObjectKey, error) {
 	var (
 		owner    *clusterv1.Cluster
@@ -124,7 +124,7 @@ func (r *Reconciler) forSecret(ctx context.Context, secret client.Object) ([]cli
 	return keys, errors.Join(ownerErr, err)
 }
 
-// forBundleUser handles objects that may use the cluster's bundle.
+// forBundleUser maps an object that may depend on a secrets bundle to the configs that target its Cluster.
 func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster, err := objects.Find[clusterv1.Cluster](ctx, r.Client, object.GetNamespace(), clustersecrets.ClusterOfBundleUser(object))
 	if cluster == nil || err != nil {

@@ -31,7 +31,8 @@ import (
 // +kubebuilder:rbac:groups=ipam.cluster.x-k8s.io,resources=ipaddresses,verbs=get
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs,verbs=patch
 
-// addressDelay grows with the wait, because an exhausted pool can block many machines for long.
+// addressDelay returns a requeue delay that grows with the wait, because an exhausted IPAM pool can block many
+// machines.
 func addressDelay(waited time.Duration) time.Duration {
 	return min(max(waited/2, time.Second), 30*time.Second)
 }
@@ -67,7 +68,8 @@ func (r *Reconciler) claimAddresses(ctx context.Context, seen observation) (allo
 	return allocated, pending, nil
 }
 
-// ensureClaim makes the Machine the owner. It outlives its infrastructure, so the address is released only once nothing uses it.
+// ensureClaim returns the IPAddressClaim, creating it if needed. The Machine owns the claim because it outlives its
+// infrastructure, so the address is released only once nothing uses it.
 func (r *Reconciler) ensureClaim(ctx context.Context, seen observation, wanted bootstrapv1.AddressClaim) (*ipamv1.IPAddressClaim, error) {
 	machine := seen.owner.object
 	name := values.ClaimName(machine.GetName(), wanted.Name)
@@ -117,8 +119,8 @@ func whyUnusable(claim *ipamv1.IPAddressClaim, machine *owner, wanted bootstrapv
 	}
 }
 
-// recordAddresses stores the addresses before a config has them, so that node operations and the CLI render the same
-// one. The write triggers the reconcile that renders it.
+// recordAddresses stores the addresses in an annotation before the first render, so that node operations and the CLI
+// later render the same config. The write triggers the reconcile that renders it.
 func (r *Reconciler) recordAddresses(ctx context.Context, config *bootstrapv1.TalosConfig, allocated values.Set) error {
 	recorded := config.DeepCopy()
 	metav1.SetMetaDataAnnotation(&recorded.ObjectMeta, bootstrapv1.AddressesAnnotation, allocated.Encode())

@@ -168,7 +168,7 @@ func (r *Reconciler) act(ctx context.Context, seen observation) (action, outcome
 	return next, done, err
 }
 
-// notice adds any warning about a usable bundle.
+// notice sets the message of a true bundle condition in done to the current warning about the bundle, if any.
 func (r *Reconciler) notice(ctx context.Context, seen observation, done *outcome) (err error) {
 	if seen.cluster != nil && done.bundle.status == metav1.ConditionTrue {
 		done.bundle.message, err = r.Secrets.Notice(ctx, seen.cluster)
@@ -186,7 +186,7 @@ func requeueForNotice(done outcome) ctrl.Result {
 	return ctrl.Result{RequeueAfter: noticeDelay}
 }
 
-// logOnce suppresses a terminal error that was already logged. The conditions still show it.
+// logOnce returns fault, which controller-runtime then logs, or nil if it repeats the last terminal error.
 func (r *Reconciler) logOnce(ctx context.Context, config *bootstrapv1.TalosConfig, fault error) error {
 	if fault == nil {
 		r.lastReported.Remove(string(config.UID))

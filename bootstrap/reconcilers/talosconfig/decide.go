@@ -91,8 +91,8 @@ func decide(seen observation) action {
 	return render{again: owner.dataSecretName != "" || ptr.Deref(config.Status.Initialization.DataSecretCreated, false)}
 }
 
-// mayHaveJoined is true if the Secret is gone and the status that shows whether the machine joined was lost, as in a
-// move. A new render would not match what the node booted from.
+// mayHaveJoined reports whether the machine was provisioned from the data Secret, but the status that would show
+// whether it joined was lost, as in a move. A new render would not match what the node booted from.
 func mayHaveJoined(seen observation) bool {
 	return seen.owner.provisioned && seen.owner.dataSecretName == seen.config.Name && !ptr.Deref(seen.config.Status.Initialization.DataSecretCreated, false)
 }

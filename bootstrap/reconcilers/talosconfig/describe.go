@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// describe returns the data Secret's annotations: contract, hash, inputs and optional fingerprint. Input names equal to
-// the Secret's are omitted, so the cache can intern one value per pool.
+// describe returns the annotations of the data Secret called name: contract, hash, inputs and optional fingerprint. An
+// input's name is omitted if it equals name, so the Secrets of a pool get equal values, which the cache stores once.
 func describe(name string, config machineconfig.Config, in renderInputs) (map[string]string, error) {
 	inputs := make([]bootstrapv1.RenderedInput, 0, len(config.Inputs))
 

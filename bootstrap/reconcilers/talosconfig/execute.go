@@ -63,21 +63,21 @@ func (r *Reconciler) execute(ctx context.Context, seen observation, next action)
 
 // keep restores status from the Secret's annotations, as needed after a move, and checks the cluster's secrets.
 func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
-	done := kept(secret)
-	done.bundle = conditionState{}
+	done := existingSecretOutcome(secret)
+	done.bundle = conditionState{} // unchanged, unless the check below has a result
 
 	if seen.cluster == nil || !seen.cluster.DeletionTimestamp.IsZero() {
 		return done, nil
 	}
 
-	known, err := r.Secrets.CheckCached(ctx, seen.cluster, seen.owner.String())
+	verified, err := r.Secrets.CheckCached(ctx, seen.cluster, seen.owner.String())
 
 	switch fault, isFault := errors.AsType[*clustersecrets.FaultError](err); {
 	case isFault:
 		done.bundle = falseState(fault.Reason, prose.Shorten(fault.Error()))
 	case err != nil:
 		return outcome{}, err
-	case known:
+	case verified:
 		done.bundle = trueState(bootstrapv1.SecretsBundleAvailableReason, "")
 	}
 
@@ -87,7 +87,7 @@ func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.
 // isEmpty reports whether the Secret has no config. The cache stores a placeholder for non-empty values.
 func isEmpty(secret *corev1.Secret) bool { return len(secret.Data[dataKey]) == 0 }
 
-func kept(secret *corev1.Secret) outcome {
+func existingSecretOutcome(secret *corev1.Secret) outcome {
 	if isEmpty(secret) {
 		return damaged(secret.Name)
 	}
@@ -115,7 +115,7 @@ func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1
 	return r.keep(ctx, seen, claimed)
 }
 
-// claimFailed reports a failed ownership update, which is retried. A joined machine stays ready.
+// claimFailed returns the outcome of a failed owner update, and an error for a retry. A joined machine stays ready.
 func (r *Reconciler) claimFailed(ctx context.Context, seen observation, secret *corev1.Secret, err error) (outcome, error) {
 	fault := fmt.Errorf("secret %s: set its owner: %w", secret.Name, err)
 
@@ -149,7 +149,7 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 	case pending != "":
 		return waiting(wait{bootstrapv1.TalosConfigWaitingForAddressReason, prose.Shorten(pending)}), nil
 	case !maps.Equal(allocated, values.OfConfig(seen.config)):
-		return outcome{}, r.recordAddresses(ctx, seen.config, allocated)
+		return outcome{}, r.recordAddresses(ctx, seen.config, allocated) // The next reconcile renders.
 	}
 
 	return r.createSecret(ctx, seen, again)
@@ -244,8 +244,8 @@ func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed,
 	return config, nil
 }
 
-// handleExistingSecret handles a Secret of the name that the cache did not have: one that another manager has just
-// written, or one without the cluster-name label.
+// handleExistingSecret reads the data Secret live after Create returned AlreadyExists, and decides again. The cache
+// lacked it because another manager has just written it, or because it has no cluster-name label.
 func (r *Reconciler) handleExistingSecret(ctx context.Context, seen observation) (outcome, error) {
 	secret := &corev1.Secret{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.config), secret); err != nil {

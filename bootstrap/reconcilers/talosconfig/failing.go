@@ -52,21 +52,21 @@ func (r *Reconciler) explain(seen observation, next action, done outcome, actErr
 	return done
 }
 
-// isBrieflyStale reports whether the error is a cache that only recently became stale.
+// isBrieflyStale reports whether fault is a staleCacheError that has not yet lasted long enough to be reported.
 func (r *Reconciler) isBrieflyStale(config *bootstrapv1.TalosConfig, fault error) bool {
 	_, stale := errors.AsType[*staleCacheError](fault)
 
 	return stale && r.failing.Message(config.UID, fault) == ""
 }
 
-// creationFailed reports a failed creation from the first attempt, replacing any outdated "waiting" message.
+// creationFailed sets the data Secret condition without the usual delay, to replace any outdated "waiting" message.
 func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, cause string) outcome {
 	if apierrors.IsConflict(fault) {
 		return done
 	}
 
 	if cause == reporting.PersistentFailure {
-		cause = ""
+		cause = "" // The message must not change when the failure becomes persistent.
 	}
 
 	done.dataSecret = falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Failed to create bootstrap data Secret %s: %s; retrying",
@@ -77,7 +77,7 @@ func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, 
 
 // outOfDate reports that a MachinePool's Secret is usable but may be out of date.
 func outOfDate(secret *corev1.Secret, cause string) outcome {
-	done := kept(secret)
+	done := existingSecretOutcome(secret)
 	done.bundle = conditionState{}
 	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
 		"Secret %s, which new MachinePool instances boot from, may be out of date: %s; retrying", secret.Name, cause))

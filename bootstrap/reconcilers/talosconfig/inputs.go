@@ -33,7 +33,7 @@ func (o observation) subject() inputs.Subject {
 	return inputs.Subject{TalosConfig: o.config, Cluster: o.cluster, Owner: o.owner.object, Machine: o.owner.machine}
 }
 
-// resolve reads referenced objects live, once each, and creates the cluster's secrets if needed.
+// resolve collects the inputs of a render. It reads referenced objects live, and creates missing cluster secrets.
 func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inputs.Observed) (renderInputs, error) {
 	in := renderInputs{generations: observed.Generations}
 
@@ -41,22 +41,22 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 		return in, err
 	}
 
-	contract, bundle, opened, err := r.clusterSecrets(ctx, observed)
+	contract, bundle, bundleSecret, err := r.clusterSecrets(ctx, observed)
 	if err != nil {
 		return in, err
 	}
 
-	rotation, err := secrets.CARotationOf(opened)
+	rotation, err := secrets.CARotationOf(bundleSecret)
 	if err != nil {
 		return in, err
 	}
 
-	in.bundle = opened
+	in.bundle = bundleSecret
 	in.render, err = observed.Resolve(r.Inputs.Live(ctx, seen.config.Namespace))
 	in.render.Contract = contract
 	in.render.Bundle = bundle
 	in.render.CARotation = rotation
-	in.render.NewerRules = rules.NewerThan(opened.Annotations[bootstrapv1.KnownRulesAnnotation])
+	in.render.NewerRules = rules.NewerThan(bundleSecret.Annotations[bootstrapv1.KnownRulesAnnotation])
 
 	if err != nil || seen.owner.machine.Kind != machineconfig.KindMachinePool {
 		return in, err
@@ -108,7 +108,7 @@ func selectContract(seen inputs.Observed, bundle *corev1.Secret) (version.Contra
 
 	contract, err := seen.Contract(pin)
 
-	// Only this function knows where the pins came from.
+	// Contract does not know where the pin came from, so attribute an error without a source to the bundle Secret.
 	if fault, ok := errors.AsType[*machineconfig.Error](err); ok && fault.Source == (machineconfig.Source{}) {
 		fault.Source = machineconfig.Source{
 			Layer: machineconfig.LayerBase, Kind: machineconfig.KindSecret, Name: secrets.BundleName(seen.Cluster.Name),

@@ -26,10 +26,10 @@ func contentChanged() predicate.Predicate {
 // clusterChanged accepts Cluster updates that affect a render or its preconditions.
 func clusterChanged() predicate.Predicate {
 	return objects.Updated(func(before, now *clusterv1.Cluster) bool {
-		acceptsDefaults := metav1.HasAnnotation(before.ObjectMeta, bootstrapv1.ClusterConfigAnnotation) &&
+		configAnnotationRemoved := metav1.HasAnnotation(before.ObjectMeta, bootstrapv1.ClusterConfigAnnotation) &&
 			!metav1.HasAnnotation(now.ObjectMeta, bootstrapv1.ClusterConfigAnnotation)
 
-		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) || acceptsDefaults ||
+		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) || configAnnotationRemoved ||
 			provisioned(before) != provisioned(now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
 	})
 }

@@ -91,7 +91,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	return done, nil
 }
 
-// isRenderedFrom reports whether the Secret has a config that was rendered from the inputs.
+// isRenderedFrom reports whether the Secret's config was rendered from inputs with this fingerprint.
 func isRenderedFrom(secret *corev1.Secret, fingerprint string) bool {
 	return isRendered(secret) && fingerprint != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] == fingerprint
 }
@@ -102,7 +102,8 @@ func isRendered(secret *corev1.Secret) bool {
 	return !isEmpty(secret) && descriptionOf(secret).hash != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] != ""
 }
 
-// update writes the annotations, and the config if it changed. The Secret is nil after a failure or during a pause.
+// update writes the annotations, and the config if it changed. It returns the resulting Secret, or nil with the outcome
+// to report after a failure or during a pause.
 func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev1.Secret, config machineconfig.Config, in renderInputs,
 ) (*corev1.Secret, outcome, error) {
 	updated, err := updatedSecret(secret, config, in)
@@ -166,7 +167,7 @@ func (r *Reconciler) keepSecretAfterFailure(seen observation, secret *corev1.Sec
 		return failure, err
 	}
 
-	done := kept(secret)
+	done := existingSecretOutcome(secret)
 	done.rendered = failure.rendered
 
 	// Leave the bundle condition unchanged if it is unknown.
@@ -195,18 +196,18 @@ func updateFailed(secret *corev1.Secret, err error) (outcome, error) {
 		cause = fmt.Sprintf("The API server rejected the update of Secret %s: %s", secret.Name, err)
 	}
 
-	done := kept(secret)
+	done := existingSecretOutcome(secret)
 	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, cause)
 
 	return done, fault
 }
 
-// immutableSecret reports an immutable Secret. A watch detects its deletion.
+// immutableSecret reports that the Secret cannot be updated. The error is terminal: deleting it triggers a watch.
 func immutableSecret(seen observation, secret *corev1.Secret) (outcome, error) {
 	fault := fmt.Errorf("secret %s: is immutable and cannot be updated for %s %s: delete it to regenerate it",
 		secret.Name, seen.owner.machine.Kind, seen.owner.machine.Name)
 
-	done := kept(secret)
+	done := existingSecretOutcome(secret)
 	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, fault.Error())
 
 	return done, reconcile.TerminalError(fault)

@@ -180,7 +180,7 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 	}
 
 	if done.described != nil {
-		// The contract is pinned once: a broken annotation does not unpin it.
+		// Keep the pinned contract if the Secret's annotation is missing or invalid.
 		status.ConfigContract = cmp.Or(done.described.contract, status.ConfigContract)
 
 		status.RenderedHash = done.described.hash

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
-// forClusterConfig handles a TalosClusterConfig, including for clusters that another one also targets.
+// forClusterConfig returns the waiting TalosConfigs (see isWaiting) of every Cluster that config targets.
 func (r *Reconciler) forClusterConfig(ctx context.Context, config *bootstrapv1.TalosClusterConfig) ([]client.ObjectKey, error) {
 	return r.targeted(ctx, config.Namespace, config.Spec.ClusterTargeting, nil)
 }
@@ -30,7 +30,7 @@ func (r *Reconciler) forStorage(ctx context.Context, storage *bootstrapv1.TalosS
 	})
 }
 
-// forPatch returns the waiting TalosConfigs that list the patch in spec.patchRefs, or whose machine it may affect.
+// forPatch returns the waiting TalosConfigs (see isWaiting) that refer to the patch or whose machine it may affect.
 func (r *Reconciler) forPatch(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) ([]client.ObjectKey, error) {
 	referring, err := r.configs(ctx, patch.Namespace, "", func(config *bootstrapv1.TalosConfig) bool {
 		return isWaiting(config) && slices.Contains(config.Spec.PatchRefs, bootstrapv1.PatchReference{Name: patch.Name})
@@ -40,7 +40,7 @@ func (r *Reconciler) forPatch(ctx context.Context, patch *bootstrapv1.TalosConfi
 	}
 
 	selected, err := r.targeted(ctx, patch.Namespace, patch.Spec.ClusterTargeting, func(config *bootstrapv1.TalosConfig, machine machineconfig.Machine) bool {
-		// Another machine's patch can resolve a duplicate hostname.
+		// A config that was rejected for a duplicate hostname can be fixed by a patch for another machine.
 		rejected := conditions.GetReason(config, bootstrapv1.TalosConfigConfigRenderedCondition) == bootstrapv1.TalosConfigValidationFailedReason
 		applies := (patch.Spec.Role == "" || patch.Spec.Role == machine.Role()) && selects(patch.Spec.MachineTargeting, machine)
 
@@ -50,7 +50,7 @@ func (r *Reconciler) forPatch(ctx context.Context, patch *bootstrapv1.TalosConfi
 	return append(referring, selected...), err
 }
 
-// targeted returns the waiting TalosConfigs of the targeted clusters, filtered by concerns unless it is nil.
+// targeted returns the waiting TalosConfigs (see isWaiting) of the targeted clusters. concerns is an optional filter.
 func (r *Reconciler) targeted(ctx context.Context, namespace string, target bootstrapv1.ClusterTargeting,
 	concerns func(*bootstrapv1.TalosConfig, machineconfig.Machine) bool,
 ) ([]client.ObjectKey, error) {

@@ -150,7 +150,8 @@ func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([
 	return append(keys, configs...), errors.Join(client.IgnoreNotFound(err), waitingErr)
 }
 
-// forBundleUser handles objects that may use a lost bundle. Once none remain, a new bundle is generated.
+// forBundleUser returns the waiting TalosConfigs of the object's Cluster if its secrets bundle is missing. A new bundle
+// can be generated once no object depends on the lost one.
 func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	cluster := clustersecrets.ClusterOfBundleUser(object)
 	if cluster == "" {
@@ -165,7 +166,7 @@ func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([
 	return r.configs(ctx, object.GetNamespace(), cluster, isWaiting)
 }
 
-// forSecretMetadata handles Secrets that may be uncached, and those that TalosClusterConfigs and patches refer to.
+// forSecretMetadata returns the TalosConfigs affected by any Secret, through its name or through a reference to it.
 func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	namespace := object.GetNamespace()
 	name := object.GetName()
@@ -204,7 +205,7 @@ func (r *Reconciler) forConfigMapMetadata(ctx context.Context, object client.Obj
 	return r.forReferenced(ctx, object.GetNamespace(), machineconfig.ObjectKey{Kind: machineconfig.KindConfigMap, Name: object.GetName()})
 }
 
-// forReferenced handles an object that patches may refer to.
+// forReferenced returns the TalosConfigs affected by the patches that refer to a Secret or ConfigMap.
 func (r *Reconciler) forReferenced(ctx context.Context, namespace string, object machineconfig.ObjectKey) ([]client.ObjectKey, error) {
 	patches, err := r.Inputs.Patches(ctx, namespace)
 	if err != nil {

@@ -87,7 +87,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, nil
 	}
 
-	// The cache hands out this kind without a copy.
+	// The cache does not copy TalosConfigPatches, so before must not be modified.
 	patch := before.DeepCopy()
 	patch.Status.ObservedGeneration = patch.Generation
 

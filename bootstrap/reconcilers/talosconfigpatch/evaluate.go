@@ -42,7 +42,7 @@ func (p *pass) evaluate(ctx context.Context, group inputs.Group) (groupResult, e
 	return p.results.GetOrCompute(current, func() (groupResult, error) { return p.render(group.Observed, pin) })
 }
 
-// pin is the config contract of the Cluster's first render.
+// pin returns the config contract that the Cluster's first render pinned, or "" if it has no secrets bundle yet.
 func (p *pass) pin(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	if pin, ok := p.pins[cluster.Name]; ok {
 		return pin, nil
@@ -60,6 +60,7 @@ func (p *pass) pin(ctx context.Context, cluster *clusterv1.Cluster) (string, err
 	return p.pins[cluster.Name], nil
 }
 
+// render renders one config, and returns its input errors or, if it has none, the patches that change nothing.
 func (p *pass) render(seen inputs.Observed, pin string) (groupResult, error) {
 	config, err := p.config(seen, pin)
 	if err != nil {
@@ -82,11 +83,11 @@ func (p *pass) render(seen inputs.Observed, pin string) (groupResult, error) {
 		return found, nil
 	}
 
-	idle := map[string]int{}
+	ineffectiveEntries := map[string]int{}
 
 	for _, source := range config.Provenance.Ineffective {
 		if source.Kind == machineconfig.KindTalosConfigPatch {
-			idle[source.Name]++
+			ineffectiveEntries[source.Name]++
 		}
 	}
 
@@ -99,7 +100,7 @@ func (p *pass) render(seen inputs.Observed, pin string) (groupResult, error) {
 
 	for _, patch := range applied {
 		spec := &patch.Object().Spec
-		if idle[patch.Object().Name] == len(spec.Documents)+len(spec.Deletions) {
+		if ineffectiveEntries[patch.Object().Name] == len(spec.Documents)+len(spec.Deletions) {
 			found.ineffective.Insert(patch.Object().Name)
 		}
 	}
@@ -139,7 +140,7 @@ func (p *pass) config(seen inputs.Observed, pin string) (machineconfig.Config, e
 		return machineconfig.Config{}, fmt.Errorf("generate a placeholder secrets bundle: %w", err)
 	}
 
-	// A machine that waits for its host or its addresses says nothing about the patch.
+	// Values that the machine still waits for (its host's, or its addresses) must not count as errors of the patch.
 	in, _ = machineconfig.WithoutAwaited(in)
 
 	return machineconfig.Render(in)

@@ -50,11 +50,11 @@ func validCondition(found *findings, unread string) metav1.Condition {
 		return reporting.Condition(bootstrapv1.TalosConfigPatchValidCondition, status, reason, message)
 	}
 
-	alone := xslices.Map(machineconfig.Errors(found.parsed.Check()), (*machineconfig.Error).Error)
+	staticErrors := xslices.Map(machineconfig.Errors(found.parsed.Check()), (*machineconfig.Error).Error)
 
 	switch {
-	case len(alone) > 0:
-		return of(metav1.ConditionFalse, bootstrapv1.TalosConfigPatchInvalidReason, prose.Named(alone))
+	case len(staticErrors) > 0:
+		return of(metav1.ConditionFalse, bootstrapv1.TalosConfigPatchInvalidReason, prose.Named(staticErrors))
 	case !found.own.Empty():
 		return of(metav1.ConditionFalse, bootstrapv1.TalosConfigPatchInvalidReason, found.own.String())
 	case !found.foreign.Empty():

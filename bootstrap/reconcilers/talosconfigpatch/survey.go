@@ -41,7 +41,7 @@ type survey struct {
 	unread bool
 }
 
-// lifetime returns the survey's lifetime. Incomplete surveys expire sooner.
+// lifetime returns how long the survey may be reused: only for the settle time if it failed to read an input.
 func (s *survey) lifetime(settle time.Duration) time.Duration {
 	if s.unread {
 		return settle
@@ -89,9 +89,9 @@ func (r *Reconciler) newSurvey(ctx context.Context, namespace string) (*survey, 
 		return nil, err
 	}
 
-	made := &survey{patches: make(map[string]*findings, len(patches))}
+	result := &survey{patches: make(map[string]*findings, len(patches))}
 	for _, patch := range patches {
-		made.patches[patch.Object().Name] = &findings{parsed: patch, clusters: sets.New[string]()}
+		result.patches[patch.Object().Name] = &findings{parsed: patch, clusters: sets.New[string]()}
 	}
 
 	pass := &pass{
@@ -100,12 +100,12 @@ func (r *Reconciler) newSurvey(ctx context.Context, namespace string) (*survey, 
 	}
 
 	for _, group := range groups {
-		if err := pass.evaluateGroup(ctx, made, group); err != nil {
+		if err := pass.evaluateGroup(ctx, result, group); err != nil {
 			return nil, err
 		}
 	}
 
-	return made, nil
+	return result, nil
 }
 
 // pass builds one survey. Its renders share their live reads.
@@ -126,7 +126,7 @@ type pass struct {
 }
 
 // evaluateGroup evaluates a machine group and adds the result to each patch that applies to it.
-func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Group) error {
+func (p *pass) evaluateGroup(ctx context.Context, into *survey, group inputs.Group) error {
 	selected, _ := group.Applied() // The render reports selection errors.
 
 	var (
@@ -135,7 +135,7 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 	)
 
 	for _, patch := range selected {
-		if found, ok := made.patches[patch.Object().Name]; ok {
+		if found, ok := into.patches[patch.Object().Name]; ok {
 			applied = append(applied, found)
 			anyBelowRenderLimit = anyBelowRenderLimit || found.groups < maxRendered
 		}
@@ -166,7 +166,7 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 		// There is no time left for the other groups.
 		return err
 	default:
-		made.recordReadFailure(applied, err)
+		into.recordReadFailure(applied, err)
 
 		return nil
 	}
@@ -246,9 +246,9 @@ func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map
 		found := p.parseRunningInputs(text)
 
 		// As on a data Secret, an omitted input name means the name of the machine's TalosConfig.
-		if own, unnamed := found[""]; unnamed && isMachine {
+		if generation, unnamed := found[""]; unnamed && isMachine {
 			found = maps.Clone(found)
-			found[machine.Spec.Bootstrap.ConfigRef.Name] = own
+			found[machine.Spec.Bootstrap.ConfigRef.Name] = generation
 		}
 
 		return found, nil
@@ -270,13 +270,13 @@ func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map
 }
 
 func (p *pass) parseRunningInputs(text string) map[string]int64 {
-	if known, ok := p.running[text]; ok {
-		return known
+	if cached, ok := p.running[text]; ok {
+		return cached
 	}
 
 	var running []bootstrapv1.RenderedInput
 	if err := json.Unmarshal([]byte(text), &running); err != nil {
-		running = nil
+		running = nil // An invalid annotation counts as running no patch.
 	}
 
 	p.running[text] = generations(running)

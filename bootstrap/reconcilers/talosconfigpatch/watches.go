@@ -74,7 +74,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// changed ignores status updates, except for a Machine joining, and annotations other than the running inputs and a failure.
+// changed accepts the updates of a Cluster, Machine or MachinePool that can affect the status of a patch.
 func changed() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return e.ObjectOld.GetGeneration() != e.ObjectNew.GetGeneration() ||
@@ -109,9 +109,9 @@ func configChanged() predicate.Predicate {
 func pinChanged() predicate.Predicate {
 	return predicate.And(
 		predicate.NewPredicateFuncs(func(object client.Object) bool {
-			cluster, own := secrets.ClusterOf(object.GetName())
+			cluster, reserved := secrets.ClusterOf(object.GetName())
 
-			return own && object.GetName() == secrets.BundleName(cluster)
+			return reserved && object.GetName() == secrets.BundleName(cluster)
 		}),
 		predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 			return annotationChanged(e, secrets.ConfigContractAnnotation)
@@ -126,7 +126,7 @@ func (r *Reconciler) all(ctx context.Context, object client.Object) ([]client.Ob
 	return r.patches(ctx, object)
 }
 
-// noteChange records a change in the object's namespace, and returns that.
+// noteChange marks the last survey of the object's namespace as outdated, and returns the namespace.
 func (r *Reconciler) noteChange(object client.Object) string {
 	r.windows.GetOrAdd(object.GetNamespace(), &window{}).changes.Add(1)
 
@@ -137,7 +137,7 @@ func (r *Reconciler) patches(ctx context.Context, object client.Object) ([]clien
 	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosConfigPatchList{}, object.GetNamespace(), objects.All, watchfilter.Labels(r.WatchFilter))
 }
 
-// forReferenced names the patches of the namespace if anything there refers to the Secret or ConfigMap.
+// forReferenced maps a Secret or ConfigMap to all patches of its namespace if a patch or TalosClusterConfig uses it.
 func (r *Reconciler) forReferenced(kind string) reporting.MapFunc {
 	return func(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 		key := machineconfig.ObjectKey{Kind: kind, Name: object.GetName()}

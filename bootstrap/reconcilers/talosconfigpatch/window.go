@@ -65,19 +65,19 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 	ctx, cancel := reporting.WithStatusReserve(ctx)
 	defer cancel()
 
-	made, err := r.newSurvey(ctx, patch.Namespace)
+	result, err := r.newSurvey(ctx, patch.Namespace)
 	if err != nil {
 		return nil, 0, err
 	}
 
-	made.changes = changes
-	made.made = r.Clock.Now()
-	window.last = made
+	result.changes = changes
+	result.made = r.Clock.Now()
+	window.last = result
 
-	if !made.has(patch) {
+	if !result.has(patch) {
 		// The cache has a newer version of the patch, which triggers its own reconcile.
 		return nil, r.Settle / editedPatchDivisor, nil
 	}
 
-	return made, 0, nil
+	return result, 0, nil
 }

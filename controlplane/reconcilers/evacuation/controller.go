@@ -59,7 +59,7 @@ type memo struct {
 	// checked are the joined Machines at the last search for same-name replacements.
 	checked []types.UID
 
-	// volumes is the last result of knownVolumes.
+	// volumes is the last result of volumesDigest.
 	volumes string
 
 	// recovering is true until such a replacement is back in service, and the degraded volumes are rebuilt.

@@ -64,7 +64,7 @@ func (r *Reconciler) search(ctx context.Context, seen *observation) (bool, error
 	return len(atStake) > 0, err
 }
 
-// reportUnchecked explains the deletions that wait for the cluster's first search.
+// reportUnchecked sets a condition on each deleted Machine that waits because no search for data has succeeded yet.
 func (r *Reconciler) reportUnchecked(ctx context.Context, seen *observation) error {
 	var errs []error
 

@@ -46,6 +46,7 @@ type pass struct {
 	checked time.Time
 }
 
+// evacuate decides and executes the next step for each deleted Machine that waits at a storage hook.
 func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 	// Set before the read, so that no later change of the lease is missed.
 	r.evacuating.Store(seen.key, true)
@@ -82,7 +83,7 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 	return errors.Join(errs...)
 }
 
-// plan decides from the cache, and again from a fresh state if a deletion would advance.
+// plan returns a decision for each deletion. It uses Longhorn's cached state, and rereads it before one may advance.
 func (r *Reconciler) plan(
 	ctx context.Context, seen *observation, lease *disruption.Lease, deletions []storage.Deletion, identities []nodelookup.Identity,
 ) (*pass, []storage.DeletionDecision) {
@@ -176,7 +177,7 @@ func (o *observation) leaseEntries(lease *disruption.Lease) map[string]storage.L
 	return entries
 }
 
-// execute takes the lease before it changes Longhorn, and removes hooks last.
+// execute carries out one decision: it acquires the lease, updates Longhorn, reports, and only then removes hooks.
 func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, decision storage.DeletionDecision) error {
 	if current, held := p.lease.Entries[d.Machine]; decision.Acquire && current.Operation != disruption.Deletion {
 		entry := disruption.Entry{Operation: disruption.Deletion, Node: d.Request.Node, ControlPlane: current.ControlPlane || (!held && d.ControlPlane)}
@@ -209,7 +210,7 @@ func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storag
 	}
 }
 
-// release removes hooks, unless the verdict has expired. The error then has the deletion checked again.
+// release removes the hooks. If the storage check is too old by now, it returns an error so that the check is repeated.
 func (p *pass) release(ctx context.Context, machine *clusterv1.Machine, hooks ...string) error {
 	return objects.UnlessExpired(ctx, p.clock, p.checked, func(ctx context.Context) error { return setHooks(ctx, p.client, machine, false, hooks...) })
 }

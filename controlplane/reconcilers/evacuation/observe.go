@@ -88,7 +88,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 		seen.classify(&machines[i], tcp, hasData)
 	}
 
-	seen.awaitsRebuilds = len(seen.deleted) > 0 || waitsForStorage(tcp) || slices.ContainsFunc(seen.protected, heals)
+	seen.awaitsRebuilds = len(seen.deleted) > 0 || waitsForStorage(tcp) || slices.ContainsFunc(seen.protected, isHealing)
 
 	slices.SortFunc(seen.deleted, func(a, b *clusterv1.Machine) int {
 		return cmp.Or(a.DeletionTimestamp.Compare(b.DeletionTimestamp.Time), cmp.Compare(a.Name, b.Name))
@@ -133,7 +133,7 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 	return false, nil
 }
 
-// everInitialized also reads the bootstrap record, which survives a move or restore.
+// everInitialized reports whether the control plane may ever have run. Unlike status, its annotation survives a move.
 func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
 	return controlplane.BootstrapMarkOf(tcp.Annotations).MayBeDone() || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }

@@ -38,6 +38,7 @@ func hasAnyHook(machine *clusterv1.Machine) bool {
 	return metav1.HasAnnotation(machine.ObjectMeta, preDrainHook) || metav1.HasAnnotation(machine.ObjectMeta, preTerminateHook)
 }
 
+// onStandby reports whether the Machine has only the standby hook, which holds its deletion for one search for data.
 func onStandby(machine *clusterv1.Machine) bool {
 	value := machine.Annotations[preDrainHook]
 
@@ -75,7 +76,7 @@ func setHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, 
 		return nil
 	}
 
-	// A computed patch would remove the whole map with its last key, including annotations that the cache has not seen.
+	// Name each key: a computed patch drops the whole map with its last key, including keys that the cache lacks.
 	values := map[string]*string{}
 	for _, hook := range hooks {
 		values[hook] = nil

@@ -28,8 +28,8 @@ func (r *Reconciler) recoverStorage(ctx context.Context, seen *observation) erro
 		seen.memo.checked = nil
 	}
 
-	// The executor changes a Machine's record of its volumes right after it has given up a Longhorn disk.
-	if volumes := seen.knownVolumes(); volumes != seen.memo.volumes {
+	// A change to a Machine's volumes annotation can mean that a node operation has just given up a Longhorn disk.
+	if volumes := seen.volumesDigest(); volumes != seen.memo.volumes {
 		seen.memo.recovering = seen.memo.recovering || seen.memo.volumes != ""
 		seen.memo.volumes = volumes
 		seen.memo.checked = nil
@@ -70,8 +70,8 @@ func waitsForStorage(tcp *controlplanev1.TalosControlPlane) bool {
 	return reason == controlplanev1.StorageUnsafeReason || reason == controlplanev1.StorageBlockedReason
 }
 
-// heals reports whether a Machine has rebooted, and waits for its replicas.
-func heals(machine *clusterv1.Machine) bool {
+// isHealing reports whether a Machine has rebooted, and waits for its replicas.
+func isHealing(machine *clusterv1.Machine) bool {
 	if !strings.Contains(machine.Annotations[controlplanev1.OperationAnnotation], string(nodeops.StepHeal)) {
 		return false // Decoding every record would be slow in a large cluster.
 	}
@@ -81,8 +81,8 @@ func heals(machine *clusterv1.Machine) bool {
 	return err == nil && state.Record.Step == nodeops.StepHeal
 }
 
-// knownVolumes returns a digest of the Machines' records of their volumes, or "" if none has one.
-func (o *observation) knownVolumes() string {
+// volumesDigest returns a digest of the Machines' records of their volumes, or "" if none has one.
+func (o *observation) volumesDigest() string {
 	var records []string
 
 	for _, machine := range o.protected {

@@ -105,7 +105,7 @@ func init() {
 	ctrlmetrics.Registry.MustRegister(evacuationsGauge)
 }
 
-// recordEvacuations replaces a Cluster's series.
+// recordEvacuations updates the metric that counts a Cluster's deleted Machines by their StorageEvacuated reason.
 func recordEvacuations(cluster client.ObjectKey, deleted []*clusterv1.Machine) {
 	evacuationsGauge.DeletePartialMatch(prometheus.Labels{"namespace": cluster.Namespace, "cluster": cluster.Name})
 

@@ -54,7 +54,7 @@ var storageWaitBegins predicate.Predicate = objects.Updated(func(before, after *
 
 var machineEvents = objects.OnEvent(enqueueCluster)
 
-// enqueueCluster merges Machine events, as each reconcile reads all Machines. A deletion may need a hook at once.
+// enqueueCluster enqueues a Machine's Cluster after a delay that merges events, or at once if the Machine is deleted.
 func enqueueCluster(ctx context.Context, machine client.Object, q objects.Queue) {
 	for _, request := range objects.LabeledCluster(ctx, machine) {
 		if machine.GetDeletionTimestamp().IsZero() {
@@ -83,7 +83,7 @@ func machineChanged(e event.UpdateEvent) bool {
 	edited := before.Generation != after.Generation || !maps.Equal(before.Labels, after.Labels) ||
 		!maps.Equal(withoutOperation(before.Annotations), withoutOperation(after.Annotations))
 
-	beginsToHeal := heals(after) && !heals(before)
+	beginsToHeal := isHealing(after) && !isHealing(before)
 
 	return edited || beginsToHeal || before.Status.NodeRef != after.Status.NodeRef || deletionStage(before) != deletionStage(after)
 }

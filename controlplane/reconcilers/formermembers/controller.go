@@ -42,8 +42,8 @@ const (
 	// fastInterval finds a member from before a restore before its etcd has a quorum. One that etcd has removed can never get one.
 	fastInterval, slowInterval = 2 * time.Second, 30 * time.Second
 
-	// quiet is how long a second cluster must be silent to count as ended. With two holders, a virtual IP leads to either.
-	quiet = time.Minute
+	// quietPeriod is how long a second cluster must be silent to count as ended. With two holders, a virtual IP leads to either.
+	quietPeriod = time.Minute
 )
 
 // Reconciler watches the former members of each TalosControlPlane.
@@ -134,8 +134,8 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 	return errors.Join(errs...)
 }
 
-// secondClusterReport returns the SecondCluster annotation. It keeps its first message until no former member has
-// served for a while.
+// secondClusterReport returns the next value of the SecondCluster annotation. serving describes a former member that
+// serves now, or is "". The first message is kept, and emitted as an event, until none has served for quietPeriod.
 func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, serving string) string {
 	key := client.ObjectKeyFromObject(tcp)
 	now := r.Clock.Now()
@@ -152,14 +152,15 @@ func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, 
 	}
 
 	stored, _ := r.lastServed.LoadOrStore(key, now)
-	if last, _ := stored.(time.Time); now.Sub(last) >= quiet {
+	if last, _ := stored.(time.Time); now.Sub(last) >= quietPeriod {
 		return ""
 	}
 
 	return reported
 }
 
-// save rereads the TalosControlPlane: its status often changes during the probes, whose evidence lasts only one pass.
+// save drops the forgotten members and stores the report. It retries conflicts itself, or the probe results would be
+// lost.
 func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten []string, report string) error {
 	return clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
 		tcp := &controlplanev1.TalosControlPlane{}

@@ -69,7 +69,7 @@ func (r *Reconciler) newWatch(ctx context.Context, cluster *clusterv1.Cluster, t
 		return nil, err
 	}
 
-	// An address that a current Machine has too is not dialed.
+	// Pass the current Machines too, so that the pool does not dial an address that one of them has taken over.
 	known := xslices.Map(w.machines, func(machine clusterv1.Machine) talos.Machine { return talos.MachineOf(&machine) })
 
 	for _, m := range members {
@@ -102,7 +102,7 @@ func (w *watch) visitAll(ctx context.Context, members former.Members) []visit {
 	for i, m := range members {
 		probes.Go(func() { visits[i] = w.visit(ctx, m) })
 
-		// Until its end, a restore waits for the old API servers itself, and its snapshot has the old Nodes.
+		// Skip this during a restore, which waits for the old API servers itself, and whose snapshot has the old Nodes.
 		if m.Abandoned(w.machines) && !w.restoring() {
 			probes.Go(func() { byAPI[i] = w.checkAPIServers(ctx, m) })
 		}
@@ -202,8 +202,8 @@ func (w *watch) stop(ctx context.Context, m former.Member, servesOldData bool) e
 	return err
 }
 
-// checkErasure returns the disks that the reset wipes too, or why the node keeps its data. age is that of the oldest fact.
-func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []string, kept string, age time.Duration) {
+// checkErasure returns the extra disks to wipe, or else why the node keeps its data, and the age of the data it used.
+func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []string, whyKept string, age time.Duration) {
 	host, err := w.hostOf(ctx, m)
 	if err != nil {
 		return nil, "it is not erased, because its TalosHost cannot be read", 0

@@ -84,7 +84,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	// Drop the pending claim, so that its waiting time restarts unless this check finds it in the holder record again.
 	pending, _ := r.claims.LoadAndDelete(request.NamespacedName)
-	since, _ := pending.(pendingClaim)
+	claim, _ := pending.(pendingClaim)
 
 	if tcp == nil {
 		return ctrl.Result{}, nil
@@ -107,7 +107,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	result := ctrl.Result{RequeueAfter: r.HealthInterval}
 	changed := cluster.DeepCopy()
 
-	if err := r.hold(ctx, changed, since); err != nil {
+	if err := r.hold(ctx, changed, claim); err != nil {
 		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check who manages the cluster, retrying", "err", err)
 
 		result.RequeueAfter = r.PollInterval
@@ -151,7 +151,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 		resume(cluster)
 	case err != nil && holder.IsWaitingCopy(cluster):
 		r.pauseCopy(cluster)
-	case err != nil, record.AdmitsCluster(cluster), r.endsMove(record, cluster):
+	case err != nil, record.AdmitsCluster(cluster), r.endsMove(record, cluster): // Fail or claim below.
 	case holder.WasRefused(cluster) || !record.MaySucceed(holder.ManagerOf(cluster, "")):
 		pause(cluster, record.Refusal(cluster), record.Term())
 		delete(cluster.Annotations, controlplanev1.HolderAnnotation)

@@ -65,8 +65,8 @@ func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 	pause(cluster, holder.Waiting(cluster, r.objectionTimeout()), term)
 }
 
-// endsMove reports whether a copy may take over at once, because both it and the holder were paused, as in a move. A
-// paused holder alone is not enough: it may be under maintenance while a restore is rehearsed.
+// endsMove reports whether this copy of the holder's Cluster may take over at once, because both were paused, as in a
+// move. A paused holder alone is not enough: it may be under maintenance while a restore is rehearsed.
 func (r *Reconciler) endsMove(record *workload.Holding, cluster *clusterv1.Cluster) bool {
 	_, arrivedPaused := r.arrivals.Load(cluster.UID)
 

@@ -18,7 +18,7 @@ var heldElsewhereGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 
 func init() { ctrlmetrics.Registry.MustRegister(heldElsewhereGauge) }
 
-// recordPause deletes the series if the Cluster is nil.
+// recordPause sets the metric that shows whether Ichor has paused the Cluster, or deletes it if cluster is nil.
 func recordPause(key client.ObjectKey, cluster *clusterv1.Cluster) {
 	switch {
 	case cluster == nil:

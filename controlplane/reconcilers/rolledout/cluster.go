@@ -66,7 +66,7 @@ func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	return retry.OnConflict(ctrl.Result{}, report(ctx, r.Client, cluster, condition))
 }
 
-// reportsOn is true for a running Cluster with a TalosControlPlane, once the topology controller has seen its generation.
+// reportsOn is true for an unpaused ClusterClass Cluster with a TalosControlPlane, once its topology is reconciled.
 func reportsOn(cluster *clusterv1.Cluster) bool {
 	ours := cluster.Spec.ControlPlaneRef.APIGroup == controlplanev1.GroupVersion.Group
 	paused := cluster.Spec.Paused != nil && *cluster.Spec.Paused
@@ -84,20 +84,20 @@ func clusterCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 	plan := tcp.Status.Plan
 	condition := metav1.Condition{Type: controlplanev1.RolledOutCondition, Status: metav1.ConditionFalse}
 
-	switch own := conditions.Get(tcp, controlplanev1.RolledOutCondition); {
+	switch source := conditions.Get(tcp, controlplanev1.RolledOutCondition); {
 	case plan.Reason == controlplanev1.PlanPausedReason:
 		condition.Reason = plan.Reason
 		condition.Message = plan.Message
 	case !isCurrent(tcp, controlplanev1.RolledOutCondition):
 		condition.Reason = controlplanev1.RolloutPendingReason
 		condition.Message = "Waiting for the manager to see the change"
-	case own.Reason == controlplanev1.RolloutInProgressReason:
-		condition.Reason = own.Reason
+	case source.Reason == controlplanev1.RolloutInProgressReason:
+		condition.Reason = source.Reason
 		condition.Message = controlplane.Headline(plan.Reason, plan.Message)
 	default:
-		condition.Status = own.Status
-		condition.Reason = own.Reason
-		condition.Message = own.Message
+		condition.Status = source.Status
+		condition.Reason = source.Reason
+		condition.Message = source.Message
 	}
 
 	return condition

@@ -69,7 +69,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		return []ctrl.Request{{NamespacedName: client.ObjectKey{Name: changed.GetNamespace()}}}
 	})
 
-	// A rollout writes its lease for every few nodes, and each reconcile reads all TalosConfigs.
+	// Ignore the disruption lease: a rollout writes it often, and each reconcile reads all TalosConfigs.
 	notLease := predicate.NewPredicateFuncs(func(o client.Object) bool {
 		return o.GetName() != disruption.Name(o.GetLabels()[clusterv1.ClusterNameLabel])
 	})
@@ -153,7 +153,7 @@ func (r *Reconciler) list(ctx context.Context, namespace string, lists ...client
 	return err
 }
 
-// report uses an optimistic lock, because another controller writes the other conditions.
+// report patches the condition if it changed, with an optimistic lock because another controller writes the others.
 func report(ctx context.Context, c client.StatusClient, before object, condition metav1.Condition) error {
 	condition.ObservedGeneration = before.GetGeneration()
 
@@ -176,7 +176,7 @@ type progress struct {
 	referenced map[string]bool
 }
 
-// observe returns the Clusters that have a TalosControlPlane, by name.
+// observe returns the rollout progress of each Cluster that has a TalosControlPlane, by Cluster name.
 func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]progress, error) {
 	revision, _, err := r.Inputs.Revision(ctx, namespace)
 	if err != nil {

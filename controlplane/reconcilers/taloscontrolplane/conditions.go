@@ -19,7 +19,7 @@ import (
 // setConditions derives the conditions from those of the Machines, so a briefly unreachable node changes none.
 func setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
 	tcp := seen.controlPlane
-	machines := seen.own()
+	machines := seen.ownedMachines()
 	members := controlplane.EtcdOf(seen.snapshot)
 
 	for _, condition := range []metav1.Condition{
@@ -55,14 +55,14 @@ type conditioned interface {
 	metav1.Object
 }
 
-// forClusterOf makes the commands in a message name an object's Cluster.
+// forClusterOf adds the object's namespace and Cluster to the clusterctl commands that a message suggests.
 func forClusterOf(object metav1.Object, message string) string {
 	return prose.ForCluster(message, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 
-func setCondition(of conditioned, condition metav1.Condition, most int) {
-	condition.Message = prose.ShortenTo(forClusterOf(of, condition.Message), most)
-	conditions.Set(of, condition)
+func setCondition(object conditioned, condition metav1.Condition, maxBytes int) {
+	condition.Message = prose.ShortenTo(forClusterOf(object, condition.Message), maxBytes)
+	conditions.Set(object, condition)
 }
 
 func initializedCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
@@ -111,19 +111,19 @@ func withUpToDateCondition(machines []*clusterv1.Machine) []*clusterv1.Machine {
 }
 
 // aggregate merges a condition across Machines, as Cluster API does.
-func aggregate(ctx context.Context, machines []*clusterv1.Machine, of, into, bad, uncertain, good string) metav1.Condition {
+func aggregate(ctx context.Context, machines []*clusterv1.Machine, sourceType, targetType, falseReason, unknownReason, trueReason string) metav1.Condition {
 	if len(machines) == 0 {
-		return trueCondition(into, controlplanev1.NoReplicasReason, "")
+		return trueCondition(targetType, controlplanev1.NoReplicasReason, "")
 	}
 
-	made, err := conditions.NewAggregateCondition(machines, of, conditions.TargetConditionType(into), conditions.CustomMergeStrategy{
-		MergeStrategy: conditions.DefaultMergeStrategy(conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(bad, uncertain, good))),
+	merged, err := conditions.NewAggregateCondition(machines, sourceType, conditions.TargetConditionType(targetType), conditions.CustomMergeStrategy{
+		MergeStrategy: conditions.DefaultMergeStrategy(conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(falseReason, unknownReason, trueReason))),
 	})
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to aggregate a Machine condition", "condition", of)
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to aggregate a Machine condition", "condition", sourceType)
 
-		return unknownCondition(into, uncertain, "Failed to aggregate the Machines' conditions")
+		return unknownCondition(targetType, unknownReason, "Failed to aggregate the Machines' conditions")
 	}
 
-	return *made
+	return *merged
 }

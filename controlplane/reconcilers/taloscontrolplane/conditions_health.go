@@ -48,7 +48,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		switch {
 		case member.Evidence < etcd.ByNameAndAddress:
 			problems = append(problems, fmt.Sprintf("member %s matches no Machine", member))
-		case member.Name == "":
+		case member.Name == "": // added, but never started
 			problems = append(problems, fmt.Sprintf("member %s %s", member, member.Problem))
 			reportedAlarms[member.ID] = true
 		case member.Learner:
@@ -95,7 +95,7 @@ func alarmed(members etcd.Cluster, id etcd.MemberID) bool {
 
 // allTrue is true when there are Machines and a condition is true of each.
 func (o *observation) allTrue(condition string) bool {
-	machines := o.own()
+	machines := o.ownedMachines()
 
 	return len(machines) > 0 && !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return !conditions.IsTrue(m, condition) })
 }
@@ -148,12 +148,12 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		return falseCondition(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
 	}
 
-	serving, maybeServing := countByStatus(seen.own(), slices.Collect(maps.Keys(components))...)
-	healthy, maybeHealthy := countByStatus(seen.own(), controlplanev1.MachineEtcdMemberHealthyCondition)
+	serving, maybeServing := countByStatus(seen.ownedMachines(), slices.Collect(maps.Keys(components))...)
+	healthy, maybeHealthy := countByStatus(seen.ownedMachines(), controlplanev1.MachineEtcdMemberHealthyCondition)
 
 	voters := members.Voters()
 	if members.Agreement < etcd.Unsettled { // no usable member list, so assume one voter per Machine
-		voters = len(seen.own())
+		voters = len(seen.ownedMachines())
 	}
 
 	quorum := etcd.Quorum(max(voters, 1))

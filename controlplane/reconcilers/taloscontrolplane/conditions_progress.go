@@ -84,7 +84,8 @@ func withNodeOperations(rollingOut metav1.Condition, seen *observation) metav1.C
 	return trueCondition(rollingOut.Type, controlplanev1.RollingOutReason, prose.JoinNonEmpty("\n", rollingOut.Message, pending))
 }
 
-// withRollout adds pending nodes to a true Available, the only message that clusterctl describe shows by default.
+// withRollout mentions pending nodes in a true Available condition, the only one that clusterctl describe shows by
+// default.
 func withRollout(available metav1.Condition, seen *observation) metav1.Condition {
 	if available.Status == metav1.ConditionTrue {
 		available.Message = seen.pendingNodes()
@@ -102,7 +103,7 @@ func (o *observation) desiredReplicas() int {
 }
 
 func scalingUpCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
-	have := len(seen.own())
+	have := len(seen.ownedMachines())
 	want := seen.desiredReplicas()
 
 	if have >= want {
@@ -118,7 +119,7 @@ func scalingUpCondition(seen *observation, decision controlplane.Decision) metav
 }
 
 func scalingDownCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
-	have := len(seen.own())
+	have := len(seen.ownedMachines())
 	want := seen.desiredReplicas()
 	if have <= want {
 		return falseCondition(controlplanev1.ScalingDownCondition, controlplanev1.NotScalingDownReason, "")
@@ -128,13 +129,13 @@ func scalingDownCondition(seen *observation, decision controlplane.Decision) met
 }
 
 // scaling builds the progress message, including any blocker from the plan.
-func scaling(direction string, have, want int, decision controlplane.Decision, missing string) string {
+func scaling(direction string, have, want int, decision controlplane.Decision, templateProblem string) string {
 	message := fmt.Sprintf("Scaling %s from %d to %d replicas", direction, have, want)
 
 	var blocks []string
 
-	if missing != "" {
-		blocks = append(blocks, "* "+missing)
+	if templateProblem != "" {
+		blocks = append(blocks, "* "+templateProblem)
 	}
 
 	if _, waits := decision.Action.(controlplane.Wait); waits {
@@ -179,8 +180,9 @@ func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.D
 	}
 }
 
-// withPath reports a Machine that awaits a later hop as not up to date. Without differences, it is not replaced.
-func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
+// withUpgradePath makes a true UpToDate condition false while the Machine waits for a later hop of the upgrade path. This only
+// changes the status: it does not cause a replacement.
+func (o *observation) withUpgradePath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
 	spec := &o.controlPlane.Spec
 
 	waits := o.path.ControlPlaneSpec(spec, machine.Spec.Version).Version != spec.Version

@@ -160,12 +160,12 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 		return result
 	}
 
-	pause := r.retries.When(key)
+	delay := r.retries.When(key)
 	if result.RequeueAfter > afterAction {
-		pause = min(pause, result.RequeueAfter)
+		delay = min(delay, result.RequeueAfter)
 	}
 
-	return ctrl.Result{RequeueAfter: pause}
+	return ctrl.Result{RequeueAfter: delay}
 }
 
 // reconcile observes, decides, executes and reports.

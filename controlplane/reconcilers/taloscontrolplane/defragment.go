@@ -37,7 +37,7 @@ var (
 
 func init() { ctrlmetrics.Registry.MustRegister(etcdSizeGauge, etcdInUseGauge, etcdQuotaGauge) }
 
-// recordDatabases keeps the last values while no member responds.
+// recordDatabases sets the etcd size metrics from the largest database, or leaves them if no member has responded.
 func recordDatabases(cluster types.NamespacedName, machines []controlplane.Machine) {
 	var largest etcd.Database
 
@@ -60,8 +60,8 @@ func forgetDatabases(cluster types.NamespacedName) {
 	}
 }
 
-// quotaOf returns the quota of a node's member, or zero if it is unknown. It reads the config only when the member has
-// started, and while an alarm may make the user raise the quota.
+// quotaOf returns the database quota of a node's etcd member, or zero if it is unknown. It reuses the quota of the last
+// probe unless the node has rebooted, or has an alarm, to which the user may have reacted by raising the quota.
 func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
 	if node.Etcd.Self == 0 {
 		return 0
@@ -81,8 +81,8 @@ func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
 	return quota
 }
 
-// defragment holds the lease's control-plane entry during the call. If another operation has that entry, it goes ahead
-// without: the plan then defragments only a full etcd, which that operation is waiting for.
+// defragment defragments a Machine's etcd member while holding the lease's control-plane entry. If another operation
+// has that entry, it proceeds without it: that is planned only for a full etcd, which blocks the other operation.
 func (r actor) defragment(ctx context.Context, seen *observation, name string) error {
 	if seen.lease == nil {
 		return nil

@@ -95,10 +95,10 @@ func deletionFor(timeouts controlplanev1.MachineDeletionTimeouts) clusterv1.Mach
 	}
 }
 
-func gatesFor(own []clusterv1.MachineReadinessGate) []clusterv1.MachineReadinessGate {
+func gatesFor(extra []clusterv1.MachineReadinessGate) []clusterv1.MachineReadinessGate {
 	out := slices.Clone(readinessGates)
 
-	for _, gate := range own {
+	for _, gate := range extra {
 		if !slices.ContainsFunc(out, func(other clusterv1.MachineReadinessGate) bool { return other.ConditionType == gate.ConditionType }) {
 			out = append(out, gate)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// operation names what another controller uses the Machine's lease entry for, or is empty.
+// operation returns the operation for which another controller holds the Machine's entry in the lease, or "".
 func (m *machine) operation(lease *disruption.Lease) string {
 	if lease == nil {
 		return ""

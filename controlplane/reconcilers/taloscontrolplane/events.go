@@ -25,7 +25,8 @@ const (
 // actionKubeconfig is the action of events about the kubeconfig.
 const actionKubeconfig = "KeepKubeconfig"
 
-// recordAction emits one event per action, except for bookkeeping.
+// recordAction counts an executed action, and emits an event unless it was successful bookkeeping or must be retried
+// soon.
 func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, actErr error) {
 	if _, waits := errors.AsType[*notYetError](actErr); waits || apierrors.IsConflict(actErr) {
 		return

@@ -27,7 +27,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 	}
 
 	if !controlplane.Acts(decision.Action) {
-		return r.maintainer().settle(ctx, seen)
+		return r.maintainer().maintain(ctx, seen)
 	}
 
 	if r.hasLostCluster(ctx, seen, decision.Action) {
@@ -49,7 +49,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 
 	// A persistent failure must not block kubeconfig renewal or a new drain timeout.
 	if err != nil && !apierrors.IsConflict(err) && ctx.Err() == nil {
-		if other := r.maintainer().settle(ctx, seen); !apierrors.IsConflict(other) {
+		if other := r.maintainer().maintain(ctx, seen); !apierrors.IsConflict(other) {
 			err = errors.Join(err, other)
 		}
 	}
@@ -69,8 +69,8 @@ func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, acti
 	}
 }
 
-// settle performs the maintenance that is safe at any time, and counts its failures.
-func (r maintainer) settle(ctx context.Context, seen *observation) error {
+// maintain performs the maintenance that is safe at any time, and counts its failures.
+func (r maintainer) maintain(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || !seen.controlPlane.DeletionTimestamp.IsZero() {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (r actor) act(ctx context.Context, seen *observation, decision controlplane
 	return fmt.Errorf("action %T is not known", decision.Action)
 }
 
-// forEachMachine runs for every Machine despite errors. A conflict requeues the whole control plane.
+// forEachMachine calls do for each Machine and joins the errors. It stops at a conflict, which requires a new plan.
 func forEachMachine(machines []string, do func(name string) error) error {
 	var errs []error
 

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/former"
 )
 
-// recordFormerMembers lists the Machines whose node is about to lose its place in etcd with its data intact, so that
-// the reconciler of former members watches them.
+// recordFormerMembers adds the selected Machines to the control plane's list of former etcd members, which package
+// formermembers watches. It is called before a node that keeps its etcd data stops being a member.
 func (r actor) recordFormerMembers(ctx context.Context, seen *observation, selects func(*controlplane.Machine) bool) error {
 	listed, _ := former.Read(seen.controlPlane.Annotations) // an invalid list is replaced
 	members := listed

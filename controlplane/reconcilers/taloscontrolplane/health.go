@@ -64,7 +64,7 @@ func (o *observation) evaluateHealth(gracePeriod time.Duration) {
 			continue
 		}
 
-		setCondition(m.object, o.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
+		setCondition(m.object, o.withUpgradePath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
 
 		last, probed := o.plane.views[m.object.UID]
 		probed = probed && o.nodes != nil
@@ -76,12 +76,12 @@ func (o *observation) evaluateHealth(gracePeriod time.Duration) {
 		out.ServiceError = node.ServiceError()
 
 		if m.config != nil {
-			noteHostname(current, hostnameMismatch(&m.config.Spec, out.Name, node))
+			appendToTalosHealthy(current, hostnameMismatch(&m.config.Spec, out.Name, node))
 		}
 
 		unreachableFor := disconnectedFor
 		if probed {
-			unreachableFor = last.silent(o.snapshot.Now)
+			unreachableFor = last.unreachableFor(o.snapshot.Now)
 		}
 
 		for _, each := range current {
@@ -120,9 +120,9 @@ func (o *observation) disconnectedFor() time.Duration {
 	return o.snapshot.Now.Sub(o.plane.disconnectedSince)
 }
 
-func (o *observation) lastObservation(last view, asked bool) talos.Node {
+func (o *observation) lastObservation(last view, probed bool) talos.Node {
 	switch {
-	case asked:
+	case probed:
 		return last.node
 	case o.disconnected != "":
 		return talos.Node{Err: fmt.Errorf("cannot query the nodes: %s", o.disconnected)}
@@ -170,12 +170,12 @@ func health(name string, node talos.Node, members etcd.Cluster, othersReady bool
 
 func podHealth(condition string, node talos.Node) metav1.Condition {
 	component := components[condition]
-	pod, there := node.StaticPod(component)
+	pod, exists := node.StaticPod(component)
 
 	switch {
-	case there && pod.Ready:
+	case exists && pod.Ready:
 		return trueCondition(condition, controlplanev1.MachineComponentRunningReason, "")
-	case there:
+	case exists:
 		return falseCondition(condition, controlplanev1.MachineComponentNotReadyReason, prose.WithCause(component+" is not ready", pod.Problem))
 	case node.KubeletCSRPending:
 		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason,
@@ -193,25 +193,25 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 
 func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.MachineEtcdMemberHealthyCondition
-	own := members.MembersOf(name)
+	hosted := members.MembersOf(name)
 
 	// The member that the node itself reports takes precedence.
-	at := max(slices.IndexFunc(own, func(m etcd.MemberState) bool { return m.Evidence == etcd.BySelf }), 0)
+	at := max(slices.IndexFunc(hosted, func(m etcd.MemberState) bool { return m.Evidence == etcd.BySelf }), 0)
 
 	switch {
 	case node.Etcd.Self == 0 && len(node.Services) == 0:
 		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report the state of etcd")
 	case members.Agreement == etcd.Divided, members.Agreement == etcd.NoQuorum && !followsVotingLeader(node, members):
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, capitalize(members.Problem))
-	case len(own) == 0:
+	case len(hosted) == 0:
 		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, prose.WithCause("The machine has no etcd member", node.Etcd.Problem))
-	case own[at].Name == "":
-		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice(node)))
-	case own[at].Learner:
+	case hosted[at].Name == "":
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", hosted[at].ID, hosted[at].Problem, stuckMemberAdvice(node)))
+	case hosted[at].Learner:
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason,
-			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, stuckMemberAdvice(node)))
-	case !own[at].Healthy():
-		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", own[at].ID, own[at].Problem))
+			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", hosted[at].ID, stuckMemberAdvice(node)))
+	case !hosted[at].Healthy():
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", hosted[at].ID, hosted[at].Problem))
 	default:
 		return trueCondition(condition, controlplanev1.MachineHealthyReason, "")
 	}
@@ -274,7 +274,7 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 		return trueCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, capitalize(prose.Named(notes)))
 	}
 
-	// Everything else follows from a failing service.
+	// A failing service causes the other problems, so report only that.
 	cause := cmp.Or(node.ServiceError(), prose.Named(problems))
 
 	return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(cause))
@@ -305,7 +305,7 @@ func hostnameMismatch(spec *bootstrapv1.TalosConfigSpec, machine string, node ta
 		"platform overrides it. This does not block any operation", node.Hostname)
 }
 
-func noteHostname(all []metav1.Condition, note string) {
+func appendToTalosHealthy(all []metav1.Condition, note string) {
 	for i := range all {
 		if all[i].Type == controlplanev1.MachineTalosHealthyCondition && note != "" {
 			all[i].Message = strings.TrimPrefix(all[i].Message+". "+note, ". ")

@@ -375,7 +375,7 @@ func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 
 			spec := &bootstrapv1.TalosConfigSpec{Hostname: bootstrapv1.HostnameSpec{Source: test.source}}
 			all := []metav1.Condition{talosHealth(node, true)}
-			noteHostname(all, hostnameMismatch(spec, test.machine, node))
+			appendToTalosHealthy(all, hostnameMismatch(spec, test.machine, node))
 
 			if all[0].Status != metav1.ConditionTrue || !strings.HasPrefix(all[0].Message, test.want) || (test.want == "") != (all[0].Message == "") {
 				t.Errorf("%s: %q", all[0].Status, all[0].Message)

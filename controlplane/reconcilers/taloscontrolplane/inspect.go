@@ -134,6 +134,7 @@ func (r intervals) of(settled bool) time.Duration {
 	return r.poll
 }
 
+// probeKey identifies the inputs of a probe. A result is reused only while the key stays the same.
 func probeKey(m *controlplane.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
@@ -225,8 +226,8 @@ func (r prober) endpointIsServed(ctx context.Context, seen *observation) bool {
 	return true
 }
 
-// silent returns how long the node has been unreachable.
-func (v view) silent(now time.Time) time.Duration {
+// unreachableFor returns how long the node has been unreachable.
+func (v view) unreachableFor(now time.Time) time.Duration {
 	if v.node.Err == nil {
 		return 0
 	}
@@ -244,7 +245,7 @@ func (o *observation) initialized() bool {
 		slices.ContainsFunc(o.snapshot.Machines, func(m controlplane.Machine) bool { return m.ShowsAPIServer() })
 }
 
-// connect returns no nodes unless the secrets exist and the nodes are needed.
+// connect returns the Talos clients for the nodes, or nil if there is no usable bundle or etcd no longer matters.
 func (r observer) connect(ctx context.Context, seen *observation) (nodes, error) {
 	if seen.cluster == nil || seen.bundle == nil || !seen.etcdMatters() {
 		return nil, nil
@@ -294,9 +295,9 @@ const (
 	ageToIntervalRatio = 150
 )
 
-// fastProbe returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API
-// server has responded, and to deleted Machines that are shutting down or released, which could still join etcd.
-func (r intervals) fastProbe(seen *observation, i int) time.Duration {
+// fastProbeInterval returns the shortened probe interval of Machine i, or zero if the normal one applies. A Machine is probed
+// faster while it starts, and while it is deleted and shutting down or released, because it could still join etcd.
+func (r intervals) fastProbeInterval(seen *observation, i int) time.Duration {
 	m := seen.machines[i].object
 	known := &seen.snapshot.Machines[i]
 
@@ -324,7 +325,7 @@ func (r prober) probeStarting(ctx context.Context, seen *observation) (views map
 
 	for i, m := range seen.machines {
 		last := seen.plane.views[m.object.UID]
-		if pace := r.intervals.fastProbe(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
+		if pace := r.intervals.fastProbeInterval(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
 			starting = append(starting, m)
 			deletedIsUnreachable = deletedIsUnreachable || (seen.snapshot.Machines[i].Deletion != nil && last.node.Err != nil)
 		}

@@ -79,7 +79,7 @@ func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.S
 		return nil, err
 	}
 
-	// A Secret from another phase of a rotation than the bundle would yield a kubeconfig that trusts only one of the two CAs.
+	// During a CA rotation, wait until the Secret matches the bundle's phase, or the kubeconfig would trust only one CA.
 	state := seen.caRotation()
 	if state.Outdates(seen.cluster.Name, found) || (state.Phase == secrets.CAAccept && bytes.Equal(found.Data[secret.TLSCrtDataName], state.Accepted)) {
 		return nil, nil
@@ -88,7 +88,7 @@ func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.S
 	return found, nil
 }
 
-// caRotation leaves an invalid state to the CertificatesAvailable condition.
+// caRotation returns the state of the CA rotation. It ignores a parse error, which CertificatesAvailable reports.
 func (o *observation) caRotation() (state secrets.CARotation) {
 	if o.bundle != nil {
 		state, _ = secrets.CARotationOf(o.bundle)
@@ -97,7 +97,7 @@ func (o *observation) caRotation() (state secrets.CARotation) {
 	return state
 }
 
-// noteUserManaged reports a rotation request on a user-managed Secret.
+// noteUserManaged sets a status message if the user asked to rotate a kubeconfig Secret that Ichor does not manage.
 func (o *observation) noteUserManaged(secret metav1.Object) {
 	if rotation.Asked(secret) {
 		o.kubeconfigNote = fmt.Sprintf("Secret %s is user-managed and was not renewed, although %s: delete it to regenerate it, or remove the annotation",
@@ -124,9 +124,9 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 	}
 
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))
-	made := kubeconfig.GenerateSecretWithOwner(client.ObjectKeyFromObject(seen.cluster), content, owner)
+	created := kubeconfig.GenerateSecretWithOwner(client.ObjectKeyFromObject(seen.cluster), content, owner)
 
-	if err := r.client.Create(ctx, made); err != nil {
+	if err := r.client.Create(ctx, created); err != nil {
 		if apierrors.IsAlreadyExists(err) {
 			return nil // the cache update triggers another reconcile
 		}
@@ -134,9 +134,9 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 		return fmt.Errorf("secret %s: create: %w", key.Name, secrets.RedactAPIError(err))
 	}
 
-	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, made.ResourceVersion)
-	r.recorder.Eventf(seen.controlPlane, made, corev1.EventTypeNormal, eventKubeconfigCreated, actionKubeconfig,
-		"Created admin kubeconfig Secret %s", made.Name)
+	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, created.ResourceVersion)
+	r.recorder.Eventf(seen.controlPlane, created, corev1.EventTypeNormal, eventKubeconfigCreated, actionKubeconfig,
+		"Created admin kubeconfig Secret %s", created.Name)
 
 	return nil
 }
@@ -148,7 +148,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 
 	// A restored Secret has an old owner UID. Cluster API also creates this Secret without a control-plane provider.
 	if !util.HasExactOwnerRef(wanted.OwnerReferences, owner) {
-		if stays, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane); err != nil || !stays {
+		if live, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane); err != nil || !live {
 			return err
 		}
 
@@ -164,7 +164,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 		why = rotation.Reason()
 	}
 
-	settled := rotation.Settle(wanted)
+	annotationsChanged := rotation.Settle(wanted)
 
 	switch {
 	case why != "" && ptr.Deref(existing.Immutable, false):
@@ -176,7 +176,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 		}
 
 		wanted.Data = map[string][]byte{secret.KubeconfigDataName: content}
-	case !settled && util.HasExactOwnerRef(existing.OwnerReferences, owner):
+	case !annotationsChanged && util.HasExactOwnerRef(existing.OwnerReferences, owner):
 		return nil
 	}
 

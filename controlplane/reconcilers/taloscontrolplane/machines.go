@@ -98,7 +98,8 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 // finalReadTimeout limits the final read after a failed creation, which may outlast the reconcile deadline.
 const finalReadTimeout = 5 * time.Second
 
-// handleCreateFailure cleans up. If the outcome is unknown, the Machine may still appear, so that is left to sweep.
+// handleCreateFailure checks whether the Machine exists despite createErr, and deletes the created objects if it was
+// certainly rejected. Otherwise it may still appear, so sweep deletes them later if needed.
 func (r creator) handleCreateFailure(ctx context.Context, seen *observation, createErr error, name string, created ...client.Object) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
@@ -215,12 +216,12 @@ func (r actor) deleteMachine(ctx context.Context, seen *observation, name string
 }
 
 func (r actor) adopt(ctx context.Context, seen *observation, name string) error {
-	stays, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane)
+	live, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane)
 	if err != nil {
 		return fmt.Errorf("adopt Machine %s: %w", name, err)
 	}
 
-	if !stays {
+	if !live {
 		return &notYetError{fmt.Errorf("adopt Machine %s: the control plane is being deleted", name)}
 	}
 
@@ -231,7 +232,7 @@ func (r actor) adopt(ctx context.Context, seen *observation, name string) error 
 	}
 
 	// The patch replaces the whole owner list, so it needs a lock.
-	return r.changeAsSeen(ctx, seen, m, wanted)
+	return r.patchIfUnchanged(ctx, seen, m, wanted)
 }
 
 // controlPlaneIsLive verifies live that the control plane is not being deleted before it adopts an object. A stale
@@ -269,11 +270,10 @@ func (r actor) recordMember(ctx context.Context, seen *observation, action contr
 	wanted := m.stored.DeepCopy()
 	metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, controlplanev1.EtcdMembersAnnotation, members)
 
-	return r.changeAsSeen(ctx, seen, m, wanted)
+	return r.patchIfUnchanged(ctx, seen, m, wanted)
 }
 
-// changeAsSeen patches a Machine's metadata with an optimistic lock.
-func (r actor) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
+func (r actor) patchIfUnchanged(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
 	return r.applyPatchResult(seen, m, wanted, r.client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
 }
 
@@ -297,7 +297,7 @@ func (r actor) applyPatchResult(seen *observation, m *machine, after *clusterv1.
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, after.ResourceVersion)
 
-	// The conditions are reported after this.
+	// The status write that follows needs the new resource version.
 	m.object.ObjectMeta = *after.ObjectMeta.DeepCopy()
 	m.stored.ObjectMeta = *after.ObjectMeta.DeepCopy()
 

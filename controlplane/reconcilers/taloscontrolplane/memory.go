@@ -96,7 +96,7 @@ func (m *memory) of(key types.NamespacedName, uid types.UID) *plane {
 	return p
 }
 
-// forget forgets a control plane, and returns the key of its connections.
+// forget drops a control plane's state, and returns the key of its Cluster, or the zero key if it had no state.
 func (m *memory) forget(key types.NamespacedName) types.NamespacedName {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -185,7 +185,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 
 // machines returns the control-plane Machines of a Cluster, sorted by name, and all its Machines.
 func (r observer) machines(ctx context.Context, tcp *controlplanev1.TalosControlPlane, cluster string, kinds *kindReads) (
-	own []*machine, all []clusterv1.Machine, err error,
+	controlPlane []*machine, all []clusterv1.Machine, err error,
 ) {
 	if cluster == "" {
 		return nil, nil, nil
@@ -203,7 +203,7 @@ func (r observer) machines(ctx context.Context, tcp *controlplanev1.TalosControl
 
 		m := &machine{object: all[i].DeepCopy(), stored: all[i].DeepCopy()}
 
-		own = append(own, m)
+		controlPlane = append(controlPlane, m)
 
 		// Deletion needs no comparison and must work even if the infrastructure CRDs are gone.
 		if !tcp.DeletionTimestamp.IsZero() {
@@ -233,9 +233,9 @@ func (r observer) machines(ctx context.Context, tcp *controlplanev1.TalosControl
 		}
 	}
 
-	slices.SortFunc(own, func(a, b *machine) int { return strings.Compare(a.object.Name, b.object.Name) })
+	slices.SortFunc(controlPlane, func(a, b *machine) int { return strings.Compare(a.object.Name, b.object.Name) })
 
-	return own, all, nil
+	return controlPlane, all, nil
 }
 
 // config is a Machine's TalosConfig, or nil.
@@ -399,13 +399,13 @@ func (o *observation) machine(name string) *machine {
 	return nil
 }
 
-// upgradePath limits the Kubernetes version that Machines are compared with and created with.
+// upgradePath returns the path that limits the Kubernetes version of Machines, or the zero Path if none is enabled.
 func (r observer) upgradePath(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, all []clusterv1.Machine) upgradepath.Path {
 	if cluster == nil || !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
 		return upgradepath.Path{}
 	}
 
-	// The same error keeps the controller from connecting to the nodes, which is reported and stops the rollout.
+	// The error can be ignored: connecting to the nodes fails with it too, which is reported and stops the rollout.
 	config, _ := talos.ClusterConfig(ctx, r.client, cluster)
 
 	return upgradepath.Of(tcp, config, all)

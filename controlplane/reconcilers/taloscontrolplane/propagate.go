@@ -40,7 +40,7 @@ func (r maintainer) propagate(ctx context.Context, seen *observation) error {
 		switch out := &seen.snapshot.Machines[i]; {
 		case !out.Ours:
 		case out.Deletion != nil:
-			errs = append(errs, r.propagateToLeaving(ctx, seen, m))
+			errs = append(errs, r.propagateToDeleted(ctx, seen, m))
 		default:
 			errs = append(errs, r.propagateTo(ctx, seen, m))
 		}
@@ -95,8 +95,8 @@ func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machi
 	return nil
 }
 
-// propagateToLeaving updates the fields that affect a Machine's ongoing deletion.
-func (r maintainer) propagateToLeaving(ctx context.Context, seen *observation, m *machine) error {
+// propagateToDeleted updates the fields that affect a Machine's ongoing deletion.
+func (r maintainer) propagateToDeleted(ctx context.Context, seen *observation, m *machine) error {
 	template := &seen.controlPlane.Spec.MachineTemplate.Spec
 
 	wanted := m.stored.DeepCopy()
@@ -150,7 +150,8 @@ func (o *observation) templateMetadata(object metav1.Object, apiVersion, kind st
 	return metadata
 }
 
-// applyOnce skips applies that were already made, returning nil. A version acts as an optimistic lock.
+// applyOnce applies wanted and returns the result. It returns nil if the object is gone, or if wanted was already
+// applied and state (see stateOf) is unchanged. A non-empty version acts as an optimistic lock.
 func (r maintainer) applyOnce(
 	ctx context.Context, seen *observation, m *machine, manager string, wanted *unstructured.Unstructured, version, state string,
 ) (*unstructured.Unstructured, error) {
@@ -195,7 +196,8 @@ func (r creator) applyNew(ctx context.Context, seen *observation, object *unstru
 
 var takeoverBackoff = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.1}
 
-// takeOver splits field ownership between the two managers, without restoring an owner reference that was removed.
+// takeOver applies the template's metadata as metadataFieldManager, and then the rest as fieldManager, which so gives
+// up that metadata. It fails rather than restore an owner reference that was removed meanwhile.
 func (r creator) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {
 	metadata := seen.templateMetadata(object, object.GetAPIVersion(), object.GetKind())
 

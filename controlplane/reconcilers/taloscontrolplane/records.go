@@ -24,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// recordBootstrap writes to the Secret first, because it outlives the control plane. Both writes use optimistic locks.
+// recordBootstrap stores the record on the bundle Secret, which outlives the control plane, and then on the latter.
 func (r actor) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
@@ -99,7 +99,7 @@ func (r actor) bootstrap(ctx context.Context, seen *observation, machine string)
 	return r.callBootstrap(ctx, seen, machine)
 }
 
-// callBootstrap records the time of any call that may have succeeded, because an early retry would stop the starting etcd.
+// callBootstrap calls Bootstrap, and records the time if it may have succeeded: an early retry would stop the new etcd.
 func (r actor) callBootstrap(ctx context.Context, seen *observation, machine string) error {
 	m := seen.machine(machine)
 
@@ -157,7 +157,8 @@ func (r actor) forwardLeadership(ctx context.Context, seen *observation, action 
 	return err
 }
 
-// shutDownNode records even a failed first attempt, so that ShutdownWait limits failures, but not an expired verdict.
+// shutDownNode stops a Machine's node and records the time of the first attempt, from which ShutdownWait counts. A
+// failed attempt counts too, unless it was never sent because the safety check had expired.
 func (r actor) shutDownNode(ctx context.Context, seen *observation, machine string) error {
 	m := seen.machine(machine)
 	began := r.clock.Now()
@@ -181,7 +182,7 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 		}
 
 		release := host.Spec.Release
-		record, _ := hosts.RecordOf(host) // An invalid one has no claim.
+		record, _ := hosts.RecordOf(host) // An invalid record counts as not adopted.
 		retained := release.Policy == infrastructurev1.ReleaseRetain || (record.Adopted && release.Policy != infrastructurev1.ReleaseReset)
 
 		if !retained {

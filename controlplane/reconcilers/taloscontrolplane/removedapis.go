@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-// removedAPIsProblem keeps a rollout from creating the first Machine of a Kubernetes version that removes APIs that
-// clients use. The executor checks the same for an upgrade in place.
+// removedAPIsProblem returns a message if a rollout is about to create the first Machine of a Kubernetes version that
+// removes APIs still in use, or "". Node operations make the same check for an in-place upgrade.
 func (r prober) removedAPIsProblem(ctx context.Context, seen *observation) string {
 	spec := seen.path.ControlPlaneSpec(&seen.controlPlane.Spec, "")
 	if controlplane.StrategyOf(spec) == controlplanev1.InPlaceRollout || len(seen.machines) == 0 {

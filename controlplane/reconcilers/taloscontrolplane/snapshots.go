@@ -35,7 +35,7 @@ func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Deci
 	return controlplane.Decision{Action: controlplane.Wait{}, Reason: controlplanev1.PlanSnapshotBeforeRolloutReason, Message: message}
 }
 
-// reportSnapshots sets EtcdSnapshotsCurrentCondition, also for the snapshots that a manager has attempted by default.
+// reportSnapshots sets the EtcdSnapshotsCurrent condition. If the spec sets no mode, it is shown only after a failure.
 func reportSnapshots(seen *observation) {
 	tcp := seen.controlPlane
 	spec := tcp.Spec.NodeOperations.EtcdSnapshot
@@ -55,8 +55,8 @@ func reportSnapshots(seen *observation) {
 	setCondition(tcp, record.Condition(spec.Schedule, initialized, seen.snapshot.Now), maxMessage)
 }
 
-// keepSecrets lets the secrets bundle outlive a Cluster whose snapshots do. It cannot wait for the deletion, because
-// one in the foreground deletes the Secrets first.
+// keepSecrets makes the secrets bundle outlive the Cluster if etcd snapshots are stored outside it. That must be done
+// in advance, because a foreground deletion deletes the Secrets first.
 func (r maintainer) keepSecrets(ctx context.Context, seen *observation) error {
 	if !seen.controlPlane.Spec.NodeOperations.EtcdSnapshot.HasTarget() {
 		return nil

@@ -97,9 +97,10 @@ func (r reporter) patchStatus(ctx context.Context, before, tcp *controlplanev1.T
 	return nil
 }
 
+// requeueDelay returns the time until the next reconcile. After an action, it also expires the cached probe results.
 func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision) time.Duration {
-	_, rests := decision.Action.(controlplane.Rest)
-	seen.plane.settled = rests
+	_, idle := decision.Action.(controlplane.Rest)
+	seen.plane.settled = idle
 
 	if controlplane.Acts(decision.Action) {
 		for uid, last := range seen.plane.views {
@@ -110,10 +111,10 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 		return afterAction
 	}
 
-	interval := r.intervals.of(rests)
+	interval := r.intervals.of(idle)
 
 	for i := range seen.machines {
-		if pace := r.intervals.fastProbe(seen, i); pace > 0 {
+		if pace := r.intervals.fastProbeInterval(seen, i); pace > 0 {
 			interval = min(interval, pace)
 		}
 	}
@@ -128,7 +129,7 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 func setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, actErr error) {
 	tcp := seen.controlPlane
 	status := &tcp.Status
-	machines := seen.own()
+	machines := seen.ownedMachines()
 
 	status.ObservedGeneration = tcp.Generation
 	if seen.clusterName != "" {
@@ -164,7 +165,7 @@ func setStatus(ctx context.Context, seen *observation, decision controlplane.Dec
 	reportSnapshots(seen)
 }
 
-func (o *observation) own() []*clusterv1.Machine {
+func (o *observation) ownedMachines() []*clusterv1.Machine {
 	var out []*clusterv1.Machine
 
 	for i, m := range o.machines {
@@ -182,7 +183,7 @@ func countTrue(machines []*clusterv1.Machine, condition string) *int32 {
 	return new(int32(len(matching)))
 }
 
-// setPlan stores the decision. Since changes only with the action or reason.
+// setPlan writes the decision and any problem to status.plan. Its Since changes only with the action or reason.
 func setPlan(tcp *controlplanev1.TalosControlPlane, decision controlplane.Decision, problem string, now time.Time) {
 	plan := controlplanev1.PlanStatus{
 		Action: controlplane.Name(decision.Action), Reason: decision.Reason, Message: decision.Message, Since: metav1.NewTime(now.Truncate(time.Second)),
@@ -206,8 +207,8 @@ func setLastRemediation(seen *observation) {
 	last := seen.snapshot.ControlPlane.Remediation
 
 	for i := range seen.snapshot.Machines {
-		if made := seen.snapshot.Machines[i].RemediationFor; made != nil && (last == nil || made.Timestamp.After(last.Timestamp)) {
-			last = made
+		if record := seen.snapshot.Machines[i].RemediationFor; record != nil && (last == nil || record.Timestamp.After(last.Timestamp)) {
+			last = record
 		}
 	}
 
@@ -243,7 +244,7 @@ func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 		other, otherErr := semver.ParseTolerant(b.Version)
 
 		if oneErr == nil && otherErr == nil {
-			if order := capiversion.Compare(one, other, capiversion.WithBuildTags()); order == -1 || order == 1 {
+			if order := capiversion.Compare(one, other, capiversion.WithBuildTags()); order == -1 || order == 1 { // 2 means different, but unordered
 				return order
 			}
 		}
@@ -352,7 +353,8 @@ func isOnlyNotFound(err error) bool {
 	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !isOnlyNotFound(part) })
 }
 
-// remediation returns the update of a Machine's OwnerRemediated condition, its removal after recovery, or nil.
+// remediation returns a function that updates a Machine's OwnerRemediated condition or, after recovery, removes it. It
+// returns nil if there is nothing to change.
 func remediation(machine *clusterv1.Machine, note *controlplane.RemediationNote) func(*clusterv1.Machine) {
 	requested := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
 

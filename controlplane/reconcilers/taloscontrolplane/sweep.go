@@ -23,7 +23,7 @@ const sweepAge = 2 * time.Minute
 // sweep deletes the control plane's TalosConfigs and infrastructure machines that an interrupted creation left.
 func (r maintainer) sweep(ctx context.Context, seen *observation) error {
 	configs := &bootstrapv1.TalosConfigList{}
-	if err := r.listOwn(ctx, seen, configs); err != nil {
+	if err := r.listLabeled(ctx, seen, configs); err != nil {
 		return fmt.Errorf("list TalosConfigs: %w", err)
 	}
 
@@ -53,7 +53,7 @@ func (r maintainer) infrastructureMachines(ctx context.Context, seen *observatio
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 
-	err := seen.kinds.try(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
+	err := seen.kinds.try(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.listLabeled(ctx, seen, list) })
 	if err != nil {
 		return nil, fmt.Errorf("list %sList: %w", kind.Kind, err)
 	}
@@ -65,7 +65,7 @@ func (r maintainer) infrastructureMachines(ctx context.Context, seen *observatio
 	return list.Items, nil
 }
 
-func (r maintainer) listOwn(ctx context.Context, seen *observation, list client.ObjectList) error {
+func (r maintainer) listLabeled(ctx context.Context, seen *observation, list client.ObjectList) error {
 	return r.client.List(ctx, list, client.InNamespace(seen.controlPlane.Namespace),
 		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName, clusterv1.MachineControlPlaneLabel: ""})
 }

@@ -35,7 +35,8 @@ type metadataReader struct {
 	metadata *metav1.PartialObjectMetadata
 }
 
-// Get reads only the object's metadata.
+// Get reads the metadata of an unstructured object into r.metadata, and leaves the object empty. Others are read as
+// usual.
 func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
 	whole, ok := object.(*unstructured.Unstructured)
 	if !ok {
@@ -71,13 +72,13 @@ func (k *kindReads) try(ctx context.Context, kind schema.GroupKind, read func(co
 		return err
 	}
 
-	const rights = `grant the manager get, list and watch on this kind; see "Infrastructure permissions" in docs/kinds/taloscontrolplane.md`
+	const remedy = `grant the manager get, list and watch on this kind; see "Infrastructure permissions" in docs/kinds/taloscontrolplane.md`
 
 	switch {
 	case bounded.Err() != nil:
-		err = fmt.Errorf("%s cannot be read within %s: %s", kind, kindReadTimeout, rights)
+		err = fmt.Errorf("%s cannot be read within %s: %s", kind, kindReadTimeout, remedy)
 	case apierrors.IsForbidden(err):
-		err = fmt.Errorf("%w: %s", err, rights)
+		err = fmt.Errorf("%w: %s", err, remedy)
 	}
 
 	if k.failed == nil {
@@ -130,7 +131,7 @@ type template struct {
 	digest string
 }
 
-// template reads the infrastructure template. Only its metadata is cached, so each change of that costs a live read.
+// template reads the infrastructure template, or returns last if its cached metadata is unchanged, to save a live read.
 func (r observer) template(
 	ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, kinds *kindReads, last template,
 ) (found template, err error) {

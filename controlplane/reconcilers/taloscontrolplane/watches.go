@@ -102,8 +102,8 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}}}
 }
 
-// forLabeled returns the control plane of the Cluster in an object's label. For a deleted Cluster, it returns its
-// former ones, which may still exist. The watched ConfigMaps are the disruption lease and the node operations plan.
+// forLabeled returns the control plane of the Cluster in an object's cluster-name label. If that Cluster is gone, it
+// returns the control planes that belonged to it, which may still exist.
 func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcile.Request {
 	namespace := object.GetNamespace()
 	name := object.GetLabels()[clusterv1.ClusterNameLabel]
@@ -123,7 +123,7 @@ func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcil
 
 // forMachine handles control-plane Machines, and deleted workers, which block the control plane's deletion.
 func (r mapper) forMachine(ctx context.Context, object client.Object) []reconcile.Request {
-	if _, ours := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !ours && object.GetDeletionTimestamp().IsZero() {
+	if _, isControlPlane := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !isControlPlane && object.GetDeletionTimestamp().IsZero() {
 		return nil
 	}
 
@@ -131,7 +131,7 @@ func (r mapper) forMachine(ctx context.Context, object client.Object) []reconcil
 }
 
 func (r mapper) forConfig(ctx context.Context, object client.Object) []reconcile.Request {
-	if _, ours := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !ours {
+	if _, isControlPlane := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !isControlPlane {
 		return nil
 	}
 

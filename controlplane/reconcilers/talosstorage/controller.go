@@ -74,17 +74,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 // SetupWithManager adds the reconciler to the manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
-	converges := objects.Updated(func(before, now *clusterv1.Machine) bool { return convergence(before) != convergence(now) })
+	readyInputsChanged := objects.Updated(func(before, now *clusterv1.Machine) bool { return readyInputs(before) != readyInputs(now) })
 
 	return ctrl.NewControllerManagedBy(mgr).Named("talosstorage").WithOptions(retry.Within(r.HealthInterval, mgr, options)).
 		For(&bootstrapv1.TalosStorage{}, builder.WithPredicates(objects.Edited)).
 		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.inNamespace), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
-		Watches(&clusterv1.Machine{}, objects.OnEvent(r.enqueue), builder.WithPredicates(converges)).
+		Watches(&clusterv1.Machine{}, objects.OnEvent(r.enqueue), builder.WithPredicates(readyInputsChanged)).
 		Complete(r)
 }
 
-// convergence returns the parts of a Machine that Ready depends on.
-func convergence(machine *clusterv1.Machine) [4]string {
+// readyInputs returns the values of a Machine that a TalosStorage's Ready condition depends on, for comparison.
+func readyInputs(machine *clusterv1.Machine) [4]string {
 	return [4]string{
 		machine.Status.NodeRef.Name, machine.Annotations[bootstrapv1.RunningInputsAnnotation],
 		machine.Annotations[bootstrapv1.UnreadyVolumesAnnotation], machine.Annotations[controlplanev1.OperationFailedAnnotation],

@@ -102,7 +102,8 @@ func (r *Reconciler) observe(ctx context.Context, object *bootstrapv1.TalosStora
 	return observed, nil
 }
 
-// observeSchematics needs no node, so it warns before the first one boots. The TalosClusterConfig reports its own errors.
+// observeSchematics records in c whether a Machine's schematic lacks an extension that Longhorn needs. That works
+// before any node boots. It ignores errors, which the TalosClusterConfig reports itself.
 func (r *Reconciler) observeSchematics(ctx context.Context, c *cluster, target *clusterv1.Cluster) {
 	config, _ := talos.ClusterConfig(ctx, r.Client, target)
 

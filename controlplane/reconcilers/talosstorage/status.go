@@ -122,7 +122,8 @@ func (s *survey) checkPreparation(c cluster) {
 	}
 }
 
-// diskProblem advises adding a disk to Longhorn only once its volume is mounted. Longhorn would otherwise fill the system disk.
+// diskProblem returns the first problem with a node's Longhorn disks, or "". It advises adding a disk to Longhorn only
+// once its volume is mounted, because Longhorn would otherwise fill the system disk.
 func (s *survey) diskProblem(c cluster, m machine) string {
 	spec := &s.object.Spec
 
@@ -237,9 +238,10 @@ func ready(namespace string, spec *bootstrapv1.TalosStorageSpec, clusters []clus
 	return condition
 }
 
-// volumeProblem returns what node operations have read about this generation's volumes on the node, and whether one has failed.
+// volumeProblem describes the volumes of spec that are not ready on the node, or returns "". failed means one has
+// failed.
 func (m machine) volumeProblem(spec *bootstrapv1.TalosStorageSpec) (problem string, failed bool) {
-	// A change whose volume fails is undone, so only the Machine's failure tells of it.
+	// A config change whose volume fails is reverted, so only the Machine's recorded failure shows it.
 	if !m.converged {
 		state, _ := nodeops.StateOf(m.Machine) // The plan reports an unreadable state.
 		if state.Failure.Check == health.CheckVolumes {
@@ -253,9 +255,9 @@ func (m machine) volumeProblem(spec *bootstrapv1.TalosStorageSpec) (problem stri
 
 	_ = json.Unmarshal([]byte(m.Annotations[bootstrapv1.UnreadyVolumesAnnotation]), &unready) // It is absent if all are ready.
 
-	own := slices.DeleteFunc(unready, func(status volumes.Status) bool {
+	ofSpec := slices.DeleteFunc(unready, func(status volumes.Status) bool {
 		return !slices.ContainsFunc(storage.Disks(spec), func(disk storage.Disk) bool { return disk.VolumeID == status.ID })
 	})
 
-	return own.Problem(), own.Failed()
+	return ofSpec.Problem(), ofSpec.Failed()
 }

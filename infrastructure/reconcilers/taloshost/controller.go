@@ -114,7 +114,8 @@ func (r *Reconciler) reconcile(ctx context.Context, s *scope) (_ ctrl.Result, er
 	return result, report(ctx, r.Client, s, decision.Status)
 }
 
-// decide repeats any decision that changes a claimed host with live reads. A stale cache must neither reset nor free a host.
+// decide returns the next step for the host. If that changes its record or resets it, decide reads the claim's objects
+// again, live, and repeats the decision: a stale cache must neither reset nor free a host.
 func (r *Reconciler) decide(ctx context.Context, s *scope) (_ hosts.Decision, err error) {
 	if s.claimObjects, s.Claimant, err = readClaim(ctx, r.Client, r.APIReader, s); err != nil || s.paused {
 		return hosts.Decision{}, err

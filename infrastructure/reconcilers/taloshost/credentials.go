@@ -19,9 +19,9 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=patch
 
-// keepCredentials protects a cluster's bundle and talosconfig from garbage collection until its last host is wiped.
-// Each retained host owns these Secrets beside the Cluster. So does one provisioned host, or a foreground deletion of
-// the Cluster would remove them before any host is retained.
+// keepCredentials makes hosts owners of a cluster's bundle and talosconfig, so that these Secrets are not garbage
+// collected until the last host is wiped. Every retained host is an owner. So is one provisioned host, or a foreground
+// deletion of the Cluster would remove the Secrets before any host is retained.
 func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Record) error {
 	cluster := s.Record.Claim.ClusterName
 	if cluster == "" || (next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned) {
@@ -69,7 +69,7 @@ func (e executor) updateOwners(ctx context.Context, s *scope, secret *corev1.Sec
 	return e.client.Patch(ctx, changed, objects.IfUnchanged(secret))
 }
 
-// ownersAfterWipe removes this host from a Secret's owners. If it was the only one, another host of the cluster takes its place.
+// ownersAfterWipe returns a Secret's owners without this host. If no host is left, it adds another one of the cluster.
 func (e executor) ownersAfterWipe(ctx context.Context, s *scope, secret *corev1.Secret) ([]metav1.OwnerReference, error) {
 	owners := slices.DeleteFunc(slices.Clone(secret.OwnerReferences), func(ref metav1.OwnerReference) bool { return ref.UID == s.host.UID })
 	if slices.ContainsFunc(owners, secrets.IsHost) {

@@ -25,8 +25,9 @@ const renderDelay = time.Second
 // config returns the bootstrap data that readData has read. It holds secrets.
 func (s *scope) config() []byte { return s.data.Data["value"] }
 
-// readData reads the Machine's bootstrap data live, because the cache holds no configs.
-func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (*corev1.Secret, hosts.Data, error) {
+// readData reads the Machine's bootstrap data live, because the cache holds no configs. Data that Ichor rendered counts
+// as old unless justRendered is set (see trackData) and the Machine has the host's current values.
+func readData(ctx context.Context, live client.Reader, s *scope, justRendered bool) (*corev1.Secret, hosts.Data, error) {
 	name := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, "")
 	secret := &corev1.Secret{}
 
@@ -39,11 +40,12 @@ func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (
 		return nil, hosts.DataMissing, fmt.Errorf(`read bootstrap data Secret %s: it has no key "value"`, name)
 	}
 
-	// Old data gets deleted, and the policy in config/infrastructure/policy allows that only if a TalosConfig owns it.
+	// Only a TalosConfig's data can be old: old data is deleted, and config/infrastructure/policy allows that for no
+	// other.
 	owner := metav1.GetControllerOf(secret)
 	rendered := owner != nil && owner.Kind == "TalosConfig" && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
 
-	if rendered && (!renewed || hosts.HasOldValuesOf(s.machine, s.host)) {
+	if rendered && (!justRendered || hosts.HasOldValuesOf(s.machine, s.host)) {
 		return secret, hosts.DataOld, nil
 	}
 

@@ -45,7 +45,7 @@ func (e executor) execute(ctx context.Context, s *scope, decision hosts.Decision
 	case hosts.Reset:
 		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks, s.checked)
 	case hosts.Wipe:
-		// The condition has this message only until the next probe.
+		// Emit an event, because the next probe overwrites this message in the condition.
 		e.recorder.Eventf(s.host, nil, corev1.EventTypeWarning, "ResetIncomplete", "Reconcile", "%s", prose.Shorten(decision.Message+". Ichor now erases what it can identify"))
 
 		err = talos.WipeInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, decision.Devices)

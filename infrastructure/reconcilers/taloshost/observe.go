@@ -84,10 +84,11 @@ func readClaim(ctx context.Context, reader, live client.Reader, s *scope) (claim
 		DrainSkipped: drainSkipped(machine, hostMachine), Teardown: presenceOf(found.cluster) != hosts.Present,
 	}
 
-	// The deletion of a whole control plane removes no etcd member. The control plane may also watch a retained host.
+	// Read the control plane: deleting it as a whole removes no etcd member, and it may list a retained host as a former
+	// one.
 	ref := found.cluster.Spec.ControlPlaneRef
-	leaves := claimant.Machine == hosts.Deleting && util.IsControlPlaneMachine(machine)
-	needsControlPlane := leaves || s.Record.Phase == infrastructurev1.HostRetained
+	controlPlaneMachineDeleting := claimant.Machine == hosts.Deleting && util.IsControlPlaneMachine(machine)
+	needsControlPlane := controlPlaneMachineDeleting || s.Record.Phase == infrastructurev1.HostRetained
 
 	if !needsControlPlane || ref.APIGroup != controlplanev1.GroupVersion.Group {
 		return found, claimant, nil
@@ -99,7 +100,7 @@ func readClaim(ctx context.Context, reader, live client.Reader, s *scope) (claim
 	err := live.Get(ctx, s.key(ref.Name), controlPlane)
 	members, _ := former.Read(controlPlane.Annotations) // its reconciler reports an invalid list
 	_, claimant.FormerMember = members.Named(claim.MachineName)
-	claimant.Teardown = claimant.Teardown || (leaves && presenceOf(controlPlane) != hosts.Present)
+	claimant.Teardown = claimant.Teardown || (controlPlaneMachineDeleting && presenceOf(controlPlane) != hosts.Present)
 
 	return found, claimant, client.IgnoreNotFound(err)
 }
@@ -119,8 +120,8 @@ func presenceOf(object client.Object) hosts.Presence {
 	}
 }
 
-// drained relies on Cluster API, which deletes the infrastructure only after the drain and all hooks. The deletion of a
-// TalosHostMachine alone proves nothing, because a user or the garbage collector may delete it earlier.
+// drained reports whether the Machine's deletion is past the drain and all hooks, and waits for the infrastructure. A
+// deleted TalosHostMachine does not prove that, because a user or the garbage collector may delete it earlier.
 func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
@@ -138,7 +139,7 @@ func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.Talo
 	return machine.Status.NodeRef.IsDefined() && (foreground || (!excluded && !drainedNormally))
 }
 
-// hasSpare reports whether a Machine like the claim's could claim another host now.
+// hasSpare reports whether another free host matches the host selection of the TalosHostMachine that claimed this one.
 func hasSpare(ctx context.Context, cache client.Reader, s *scope) (bool, error) {
 	hostMachine := &infrastructurev1.TalosHostMachine{}
 	all := &infrastructurev1.TalosHostList{}
@@ -248,7 +249,8 @@ func (p prober) connect(ctx context.Context, s *scope, machine talos.Machine) (*
 	return p.talos.Connect(ctx, readers, s.cluster, bundle, rotation, append(others, machine))
 }
 
-// otherControlPlanes returns the Machines on other hosts whose certificate an endpoint of the Talos API may present.
+// otherControlPlanes returns the cluster's other control-plane Machines, whose certificate a Talos endpoint may
+// present.
 func (p prober) otherControlPlanes(ctx context.Context, s *scope) ([]talos.Machine, error) {
 	list := &clusterv1.MachineList{}
 	inCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: s.cluster.Name}

@@ -68,7 +68,7 @@ func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 	return err
 }
 
-// sameAddress returns the first other host of the namespace whose address is a static one of the config.
+// sameAddress returns the name of another host in the namespace whose address the config assigns statically, or "".
 func sameAddress(ctx context.Context, cache client.Reader, s *scope) (first string, _ error) {
 	for _, address := range s.Install.Config.Addresses {
 		sharing, err := index.Hosts(ctx, cache, s.host.Namespace, index.Address, address)
@@ -86,7 +86,7 @@ func sameAddress(ctx context.Context, cache client.Reader, s *scope) (first stri
 	return first, nil
 }
 
-// sameHostname returns the first other host that a Machine of the Cluster holds with the config's hostname.
+// sameHostname returns the name of another claimed host of the Cluster that has the config's hostname, or "".
 func sameHostname(ctx context.Context, cache client.Reader, s *scope) (first string, _ error) {
 	if s.Install.Config.Hostname == "" {
 		return "", nil

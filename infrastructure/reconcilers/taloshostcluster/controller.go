@@ -72,8 +72,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	return ctrl.Result{}, nil
 }
 
-// advance creates the object, or else completes it. The reference comes last, so that Cluster API never finds the
-// infrastructure of a running cluster missing or unready.
+// advance creates the TalosHostCluster or, if it exists, marks it provisioned and then sets the Cluster's
+// infrastructureRef. In this order, Cluster API never finds a running cluster's infrastructure missing or unready.
 func (r *Reconciler) advance(ctx context.Context, cluster *clusterv1.Cluster, ref clusterv1.ContractVersionedObjectReference) error {
 	object, err := objects.Find[infrastructurev1.TalosHostCluster](ctx, r.Client, cluster.Namespace, ref.Name)
 	if err != nil {

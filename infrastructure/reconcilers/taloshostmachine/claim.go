@@ -51,7 +51,7 @@ func (s *scope) storeClaim(ctx context.Context, d hosts.BindingDecision) error {
 	}
 
 	ctrl.LoggerFrom(ctx).Info("Claimed a host", "TalosHost", host.Name)
-	s.hold(claimed)
+	s.setHost(claimed)
 
 	return nil
 }
@@ -71,9 +71,9 @@ func (s *scope) labelMachine(ctx context.Context, d hosts.BindingDecision) error
 	return s.client.Patch(ctx, labeled, objects.IfUnchanged(s.machine))
 }
 
-func (s *scope) hold(host *infrastructurev1.TalosHost) {
+func (s *scope) setHost(host *infrastructurev1.TalosHost) {
 	s.host = host
-	s.record, _ = hosts.RecordOf(host) // A host with an invalid record has no claimant.
+	s.record, _ = hosts.RecordOf(host) // An invalid record counts as no claim.
 }
 
 func (s *scope) labeledHost() string {

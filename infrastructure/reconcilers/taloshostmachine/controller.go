@@ -101,12 +101,12 @@ func (s *scope) observe(ctx context.Context) (err error) {
 
 	s.paused = hosts.Paused(s.object) || ptr.Deref(cluster.Spec.Paused, false)
 
-	held, err := index.Hosts(ctx, s.client, s.object.Namespace, index.ClaimedBy, s.object.Name)
+	claimed, err := index.Hosts(ctx, s.client, s.object.Namespace, index.ClaimedBy, s.object.Name)
 
-	// After a race for two hosts, the Machine's label decides, and the other host frees itself.
-	for _, host := range held {
+	// A race can leave two hosts claimed. Use the one in the Machine's label; the other frees itself.
+	for _, host := range claimed {
 		if name := s.labeledHost(); name == "" || name == host.Name {
-			s.hold(host)
+			s.setHost(host)
 		}
 	}
 
@@ -174,7 +174,7 @@ func (s *scope) updateFinalizer(ctx context.Context, d hosts.BindingDecision) er
 	})
 }
 
-// patch writes a change of the TalosHostMachine, if it is one.
+// patch applies change to the TalosHostMachine, and writes it if anything changed.
 func (s *scope) patch(ctx context.Context, change func(*infrastructurev1.TalosHostMachine)) error {
 	changed := s.object.DeepCopy()
 	change(changed)

@@ -27,7 +27,7 @@ import (
 
 const workloadTimeout = 5 * time.Second
 
-// linked reports whether Cluster API found the Node. One that registers again has no provider ID and counts as deleted.
+// linked reports whether Cluster API found the Node. A re-registered Node lacks its provider ID and shows as deleted.
 func linked(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() && conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) != clusterv1.MachineNodeDeletedReason
 }
@@ -76,7 +76,7 @@ func (s *scope) deleteNode(ctx context.Context) error {
 	}
 
 	former := *s
-	former.hold(host)
+	former.setHost(host)
 
 	if !former.record.Wiped || former.record.NodeName == "" {
 		return nil
@@ -138,7 +138,8 @@ func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *core
 	return nodes, node, err
 }
 
-// belongsToAnother does not judge the provider ID of an adopted Node, which may be from an earlier TalosHost and cannot change.
+// belongsToAnother reports whether a Node is that of another host, by Ichor's provider ID or else the system UUID. An
+// adopted Node's provider ID is ignored: it may name an earlier TalosHost, and cannot be changed.
 func (s *scope) belongsToAnother(node *corev1.Node) bool {
 	if id := node.Spec.ProviderID; strings.HasPrefix(id, hosts.ProviderIDPrefix) && !s.adopts() {
 		return id != hosts.ProviderID(s.host)

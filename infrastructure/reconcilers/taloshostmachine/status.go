@@ -59,7 +59,8 @@ func (s *scope) describeHost(status *infrastructurev1.TalosHostMachineStatus) {
 	}
 }
 
-// readiness repeats the host's condition. It is empty if there is nothing new to report.
+// readiness returns the Ready status, normally copied from the host. It is empty while the host's status is out of
+// date.
 func (s *scope) readiness() hosts.Status {
 	if s.host == nil {
 		return s.problem

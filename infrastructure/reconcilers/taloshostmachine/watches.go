@@ -84,7 +84,7 @@ func (r *Reconciler) hostChanged(ctx context.Context, host client.Object, q obje
 	}
 }
 
-// enqueueClaimant reports whether the host is claimed.
+// enqueueClaimant enqueues the TalosHostMachine that has claimed the host, and reports whether there is one.
 func enqueueClaimant(object client.Object, q objects.Queue) bool {
 	host, _ := object.(*infrastructurev1.TalosHost)
 

@@ -45,7 +45,7 @@ func From[L client.ObjectList](reader client.Reader, empty L, namespace string) 
 	}
 }
 
-// Pods returns a Lister that keeps only some pods of each page. All pods of one DaemonSet can exceed MaxKept in a large cluster.
+// Pods wraps list to filter each page by keep. In a large cluster, even the pods of one DaemonSet can exceed MaxKept.
 func Pods(list Lister[*corev1.PodList], keep func(*corev1.Pod) bool) Lister[*corev1.PodList] {
 	return func(ctx context.Context, options metav1.ListOptions) (*corev1.PodList, error) {
 		page, err := list(ctx, options)

@@ -19,7 +19,8 @@ var ErrResponseTooLarge = fmt.Errorf("the response exceeds the limit of %d MiB",
 
 type streamedKey struct{}
 
-// Streamed exempts the requests of a caller that handles a response while it arrives, and keeps little of it.
+// Streamed returns a context whose requests are exempt from MaxResponse, for a caller that keeps little of the
+// response.
 func Streamed(ctx context.Context) context.Context {
 	return context.WithValue(ctx, streamedKey{}, true)
 }

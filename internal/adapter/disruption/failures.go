@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// UpdateFailedChanges stores what update returns for a Cluster's failed changes, if that differs. Their ConfigMap
-// belongs to the Cluster, so it moves with it. It returns a conflict error if another writer was first.
+// UpdateFailedChanges applies update to a Cluster's record of failed changes, and writes the result if it differs. The
+// Cluster owns that ConfigMap, so a move includes it. It returns a conflict error if another writer was first.
 func UpdateFailedChanges(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, update func(nodeops.FailedChanges) nodeops.FailedChanges) error {
 	object, err := getConfigMap(ctx, c, cluster, cluster.Name+"-failed-changes")
 	if err != nil {

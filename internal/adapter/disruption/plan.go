@@ -33,7 +33,7 @@ func getPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Clust
 	return getConfigMap(ctx, reader, cluster, PlanName(cluster.Name))
 }
 
-// getConfigMap returns a new ConfigMap if the Cluster has none with the name.
+// getConfigMap reads one of the Cluster's ConfigMaps. If it does not exist, it returns an empty one that Save creates.
 func getConfigMap(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, name string) (*corev1.ConfigMap, error) {
 	object := NewConfigMap(cluster, name)
 	if err := reader.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {

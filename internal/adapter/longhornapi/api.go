@@ -55,7 +55,7 @@ func (a api) request(client rest.Interface, k kind) *rest.Request {
 	return client.Get().AbsPath(k.path(a.namespace)).SetHeader("Accept", runtime.ContentTypeJSON).Param("labelSelector", k.labels.String())
 }
 
-// listAll fills objects, and calls listed with the resource version of each list. That is empty for a kind that is not served.
+// listAll fills objects, and calls listed with each list's resource version, or "" for an optional kind that is absent.
 func (a api) listAll(ctx context.Context, objects *longhorn.Objects, listed func(k kind, resourceVersion string)) error {
 	for _, k := range kinds(objects) {
 		resourceVersion, err := a.list(ctx, k)
@@ -110,7 +110,7 @@ func decodePage(decoder *json.Decoder, items collection) (page metav1.ListMeta, 
 
 // eachMember calls read for each member of the next JSON object or array.
 func eachMember(decoder *json.Decoder, read func() error) error {
-	if opening, err := decoder.Token(); err != nil || opening == nil {
+	if opening, err := decoder.Token(); err != nil || opening == nil { // JSON null has no members.
 		return err
 	}
 
@@ -131,7 +131,7 @@ type event struct {
 	object  json.RawMessage
 }
 
-// applyTo changes a collection as the event says, and reports whether it differs.
+// applyTo applies the event to a collection, and reports whether that changed the collection.
 func (e event) applyTo(items collection) (changed bool, err error) {
 	if e.deleted {
 		items.remove(e.name)

@@ -39,7 +39,7 @@ func RequestEviction(ctx context.Context, c client.Client, namespace, node strin
 	return restrict(ctx, c, namespace, node, true)
 }
 
-// DisableScheduling keeps new replicas off a node. Longhorn removes the node of a deleted machine only if scheduling is disabled.
+// DisableScheduling keeps new replicas off a node. Longhorn removes the node of a deleted machine only after that.
 func DisableScheduling(ctx context.Context, c client.Client, namespace, node string) error {
 	return restrict(ctx, c, namespace, node, false)
 }

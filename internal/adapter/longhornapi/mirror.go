@@ -37,7 +37,7 @@ type mirror struct {
 	expiry  *time.Timer
 	changed func()
 
-	// listed is closed after the initial lists. Until then, a kind belongs to its list, and afterwards mu guards it.
+	// listed is closed after the initial lists. Until then, only its own list writes a kind. Afterwards, mu guards all.
 	listed chan struct{}
 
 	mu      sync.Mutex
@@ -72,10 +72,10 @@ func (m *mirror) run() {
 
 	close(m.listed)
 	<-m.ctx.Done()
-	m.changed()
+	m.changed() // The state has become unreadable.
 }
 
-// follow watches one kind until the mirror stops.
+// follow watches one kind until the mirror stops. If resourceVersion is empty, the kind is absent and is polled for.
 func (m *mirror) follow(k kind, resourceVersion string) {
 	interval := resumeInterval
 	if resourceVersion == "" {

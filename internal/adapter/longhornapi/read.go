@@ -51,12 +51,13 @@ func (s Source) Read(ctx context.Context, namespace string) *longhorn.State {
 		return longhorn.Unreadable(err)
 	}
 
-	current := objects.ReadAt
-	if ended := time.Now(); expiry.Age(current, ended) > slowRead && a.catchUp(ctx, lists) == nil {
-		current = ended
+	// The data is as old as the start of the lists, unless they were slow and catchUp has applied the changes since.
+	validAt := objects.ReadAt
+	if ended := time.Now(); expiry.Age(validAt, ended) > slowRead && a.catchUp(ctx, lists) == nil {
+		validAt = ended
 	}
 
-	objects.Age = expiry.Age(current, time.Now())
+	objects.Age = expiry.Age(validAt, time.Now())
 
 	return longhorn.NewState(objects)
 }

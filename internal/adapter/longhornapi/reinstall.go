@@ -47,7 +47,8 @@ func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error)
 	return found, err
 }
 
-// GiveUpChangedDisks starts the recovery of a node as after a reinstall, which concerns only its changed disks.
+// GiveUpChangedDisks records a Longhorn node's disks as previous ones, so that Recover replaces those that have
+// changed.
 func GiveUpChangedDisks(ctx context.Context, c client.Client, node string) error {
 	if installed, err := HasCRDs(ctx, c); !installed {
 		return err
@@ -62,7 +63,8 @@ func GiveUpChangedDisks(ctx context.Context, c client.Client, node string) error
 	})
 }
 
-// recordPreviousDisks relies on Longhorn to keep the UUID of a disk in the status after the disk has changed.
+// recordPreviousDisks adds the UUIDs in a Longhorn node's status to its PreviousDisksAnnotation. Longhorn keeps the old
+// UUID there after a disk has changed.
 func recordPreviousDisks(ctx context.Context, c client.Client, object *unstructured.Unstructured) error {
 	var node longhorn.Node
 	if err := fromUnstructured(object)(&node); err != nil {
@@ -108,7 +110,7 @@ func Recover(ctx context.Context, c client.Client, namespace string, recovery lo
 		apply(nodeKind, disk.Node, func(o client.Object) error { return c.Status().Patch(ctx, o, forget) })
 	}
 
-	// The annotation of a node's previous disks causes a retry, so it is updated only if all else has succeeded.
+	// Update the previous disks last: while they are listed, a failed recovery is retried.
 	if len(errs) == 0 {
 		for node, uuids := range recovery.PreviousDisks {
 			apply(nodeKind, node, func(o client.Object) error {
@@ -127,7 +129,7 @@ func startRebuilding() map[string]any {
 	return fields
 }
 
-// endRebuilding keeps a value that someone else has set since.
+// endRebuilding returns the patch that undoes startRebuilding. It keeps a setting that someone else has changed since.
 func endRebuilding(volume *longhorn.Volume) map[string]any {
 	fields := annotation(longhorn.RebuildAnnotation, "")
 	if volume.Spec.OfflineRebuilding == "enabled" {

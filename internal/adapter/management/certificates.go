@@ -66,7 +66,7 @@ func (a *certificateAuthority) sign(config certs.Config) (keyPair, error) {
 		return keyPair{}, err
 	}
 
-	// It lasts as long as the CA, because nothing renews it while the cluster runs.
+	// The certificate lasts as long as the CA, because nothing renews it while the cluster runs.
 	template := &x509.Certificate{
 		Subject:  pkix.Name{CommonName: config.CommonName, Organization: config.Organization},
 		DNSNames: config.AltNames.DNSNames, IPAddresses: config.AltNames.IPs,

@@ -172,7 +172,7 @@ func (c *Cluster) StartControllerManager(ctx context.Context, binary Binary, ext
 	return err
 }
 
-// program puts the binary's own flags last, so that they take precedence.
+// program describes how to run the binary. b.Args come after args, so that they take precedence.
 func (b Binary) program(name string, grace time.Duration, ready func(context.Context) error, args []string) process.Program {
 	return process.Program{Name: name, Path: b.Path, Args: slices.Concat(b.Subcommand, args, b.Args), Env: b.Env, Grace: grace, Ready: ready}
 }

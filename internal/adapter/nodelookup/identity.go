@@ -74,14 +74,15 @@ func (i *Identity) addAddresses(addresses clusterv1.MachineAddresses) {
 	}
 }
 
-// addHostname adds both names under which a kubelet may register.
+// addHostname adds the full and the short hostname, because a kubelet may register with either.
 func (i *Identity) addHostname(hostname string) {
 	full := strings.ToLower(hostname)
 	short, _, _ := strings.Cut(full, ".")
 	i.names = append(i.names, full, short)
 }
 
-// addHost ignores a host that has not been sent the Machine's config. Any Node of that host is from an earlier Machine.
+// addHost adds what a host knows about its Node, unless the host has not been sent this Machine's config: its Node is
+// then from an earlier Machine. A host with an invalid record counts as configured.
 func (i *Identity) addHost(host *infrastructurev1.TalosHost, machine string) {
 	record, err := hosts.RecordOf(host)
 
@@ -117,8 +118,7 @@ func (i Identity) Find(nodes []corev1.Node) string {
 	return name
 }
 
-// evidence ranks how well a Node matches the Machine, and is 0 if it belongs to another. Each argument of rankOf
-// outweighs all later ones.
+// evidence ranks how well a Node matches the Machine. It is 0 if nothing matches, or the Node is another machine's.
 func (i Identity) evidence(node *corev1.Node) int {
 	sameProviderID := i.providerID != "" && node.Spec.ProviderID == i.providerID
 	reportedName := i.NodeName != "" && node.Name == i.NodeName
@@ -142,7 +142,7 @@ func (i Identity) evidence(node *corev1.Node) int {
 	return rankOf(reportedName, sameProviderID, likelyName, sameAddress, sameSystem, ready)
 }
 
-// rankOf reads facts as the digits of a binary number.
+// rankOf reads facts as the digits of a binary number, so that each outweighs all later ones.
 func rankOf(facts ...bool) (rank int) {
 	for _, fact := range facts {
 		rank *= 2

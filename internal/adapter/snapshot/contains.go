@@ -35,7 +35,7 @@ func HasCA(snapshot io.Reader, ca []byte) (bool, error) {
 			return false, err
 		}
 
-		// The certificate may span two chunks.
+		// Keep the end of the window, because the certificate may span two chunks.
 		window.Next(max(window.Len()-len(wanted), 0))
 	}
 }

@@ -27,7 +27,7 @@ type File struct {
 	checksum []byte
 }
 
-// Open verifies a file. Close it.
+// Open opens and verifies a snapshot, or a copy of an etcd member's database. The caller must close it.
 func Open(name string) (*File, error) {
 	file, err := os.Open(name)
 	if err != nil {

@@ -78,7 +78,7 @@ func (i Info) Name() string {
 	return strings.Join(parts, "_") + ".snapshot"
 }
 
-// ParseName returns false for a name that Ichor has not chosen.
+// ParseName returns what a snapshot's name records, or false if the name is not in one of Ichor's formats.
 func ParseName(name string) (Info, bool) {
 	match := names.FindStringSubmatch(name)
 	if match == nil {

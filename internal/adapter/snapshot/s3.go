@@ -74,7 +74,8 @@ func NewBucket(target controlplanev1.S3Target, secret *corev1.Secret, cluster ty
 	return bucket, nil
 }
 
-// inRegion takes the region from an AWS host name, or else queries the bucket. Not every S3 service implements that query.
+// inRegion returns the client that detects the bucket's region if that works, which not every S3 service supports.
+// Otherwise, it returns the one for the configured or default region.
 func (b Bucket) inRegion(ctx context.Context) *minio.Client {
 	if b.detecting != nil {
 		if _, err := b.detecting.GetBucketLocation(ctx, b.name); err == nil {

@@ -53,16 +53,16 @@ func Save(ctx context.Context, store Store, info Info, content io.Reader, keep i
 		return false, err
 	}
 
-	own, err := List(ctx, store)
+	older, err := List(ctx, store)
 	if err != nil {
 		return true, fmt.Errorf("list old snapshots: %w", err)
 	}
 
-	own = slices.DeleteFunc(own, func(other Stored) bool {
+	older = slices.DeleteFunc(older, func(other Stored) bool {
 		return other.Info.Origin != info.Origin || other.Name == name || slices.Contains(pinned, other.Name)
 	})
 
-	for _, old := range own[:max(len(own)+1-keep, 0)] {
+	for _, old := range older[:max(len(older)+1-keep, 0)] { // The new snapshot counts toward keep.
 		if err := store.Delete(ctx, old.Name); err != nil {
 			return true, fmt.Errorf("delete old snapshot %s: %w", old.Name, err)
 		}

@@ -74,7 +74,7 @@ func (Source) Exec(*corev1.Pod, string, []string) (storage.Output, error) {
 // keyPrefix returns where the API server stores the items of a list.
 func keyPrefix(list schema.GroupVersionKind) string {
 	if list.Kind == "NodeList" {
-		return "/registry/minions/"
+		return "/registry/minions/" // the historical name of Nodes
 	}
 
 	plural, _ := meta.UnsafeGuessKindToResource(list.GroupVersion().WithKind(strings.TrimSuffix(list.Kind, "List")))
