@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -130,14 +131,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 // label labels the Secrets that the TalosClusterConfig refers to, unless one of its Clusters is paused.
 func (r *Reconciler) label(ctx context.Context, seen observation) (*metav1.Condition, error) {
-	var (
-		references []machineconfig.ObjectKey
-		paused     []string
-	)
+	references := xslices.Map(inputs.ReferencedSecrets(seen.config), func(name string) machineconfig.ObjectKey {
+		return machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name}
+	})
 
-	for _, name := range inputs.ReferencedSecrets(seen.config) {
-		references = append(references, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
-	}
+	var paused []string
 
 	for i := range seen.clusters {
 		if isPaused(&seen.clusters[i]) {

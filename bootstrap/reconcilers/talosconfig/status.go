@@ -159,7 +159,7 @@ func failed(in renderInputs, err error) (outcome, error) {
 	return outcome{}, err
 }
 
-// report writes the status, if it changed.
+// report applies the outcome to the status, and writes that if it changed. With a fault, it also emits events.
 func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.TalosConfig, done outcome, fault error) error {
 	// Nothing new is known, so keep the previous status.
 	if done == (outcome{}) {

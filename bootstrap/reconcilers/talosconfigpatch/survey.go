@@ -266,7 +266,7 @@ func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map
 		return nil, client.IgnoreNotFound(err)
 	}
 
-	return generations(config.Status.Inputs), nil
+	return patchGenerations(config.Status.Inputs), nil
 }
 
 func (p *pass) parseRunningInputs(text string) map[string]int64 {
@@ -279,13 +279,12 @@ func (p *pass) parseRunningInputs(text string) map[string]int64 {
 		running = nil // An invalid annotation counts as running no patch.
 	}
 
-	p.running[text] = generations(running)
+	p.running[text] = patchGenerations(running)
 
 	return p.running[text]
 }
 
-// generations returns the generation of each patch among the inputs.
-func generations(all []bootstrapv1.RenderedInput) map[string]int64 {
+func patchGenerations(all []bootstrapv1.RenderedInput) map[string]int64 {
 	found := map[string]int64{}
 
 	for _, input := range all {

@@ -122,8 +122,7 @@ func (r *Reconciler) unfinished(ctx context.Context, namespace string) (settings
 	}
 
 	add := func(o object, target bootstrapv1.ClusterTargeting) {
-		last := conditions.Get(o, controlplanev1.RolledOutCondition)
-		finished := last != nil && last.Status == metav1.ConditionTrue && last.ObservedGeneration == o.GetGeneration()
+		finished := conditions.IsTrue(o, controlplanev1.RolledOutCondition) && isCurrent(o, controlplanev1.RolledOutCondition)
 
 		if !finished && !annotations.HasPaused(o) && watchfilter.Selects(r.WatchFilter, o) {
 			settings = append(settings, setting{o, target})

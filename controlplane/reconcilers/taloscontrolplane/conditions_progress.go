@@ -56,13 +56,7 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 // API cannot see that from their Machines. A node that is only unreachable or being deleted does not count.
 func (o *observation) pendingNodes() string {
 	summary := o.operations
-	deleting := 0
-
-	for i := range o.all {
-		if !o.all[i].DeletionTimestamp.IsZero() {
-			deleting++
-		}
-	}
+	deleting := len(xslices.Filter(o.all, func(m clusterv1.Machine) bool { return !m.DeletionTimestamp.IsZero() }))
 
 	onlyMissing := summary.Reason == controlplanev1.NodesUnknownReason || summary.Reason == controlplanev1.PlanMachineDeletingReason
 	failed := summary.Reason == controlplanev1.OperationFailedReason

@@ -5,6 +5,7 @@ package taloscontrolplane
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -51,10 +52,8 @@ func (r actor) acquireLease(ctx context.Context, seen *observation, action contr
 	}
 
 	// During an operation the plan deletes only a Machine whose etcd member is dead, which needs no entry.
-	for i := range seen.snapshot.Machines {
-		if other := &seen.snapshot.Machines[i]; other.Name != name && other.Operation != "" {
-			return nil
-		}
+	if slices.ContainsFunc(seen.snapshot.Machines, func(other controlplane.Machine) bool { return other.Name != name && other.Operation != "" }) {
+		return nil
 	}
 
 	// The lease allows one control-plane entry. The plan orders concurrent deletions itself, so take that entry over.

@@ -238,7 +238,6 @@ func (r observer) machines(ctx context.Context, tcp *controlplanev1.TalosControl
 	return controlPlane, all, nil
 }
 
-// config is a Machine's TalosConfig, or nil.
 func (r observer) config(ctx context.Context, machine *clusterv1.Machine) (*bootstrapv1.TalosConfig, error) {
 	if !nodeops.Covers(machine) {
 		return nil, nil

@@ -114,8 +114,8 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 	interval := r.intervals.of(idle)
 
 	for i := range seen.machines {
-		if pace := r.intervals.fastProbeInterval(seen, i); pace > 0 {
-			interval = min(interval, pace)
+		if fast := r.intervals.fastProbeInterval(seen, i); fast > 0 {
+			interval = min(interval, fast)
 		}
 	}
 

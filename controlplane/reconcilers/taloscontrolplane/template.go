@@ -112,7 +112,6 @@ func (r observer) referenced(
 	return metadata, nil
 }
 
-// infrastructure is the metadata of a Machine's infrastructure machine, or nil.
 func (r observer) infrastructure(ctx context.Context, kinds *kindReads, machine *clusterv1.Machine) (*metav1.PartialObjectMetadata, error) {
 	metadata, err := r.referenced(ctx, kinds, machine.Spec.InfrastructureRef, machine.Namespace)
 	if err != nil {

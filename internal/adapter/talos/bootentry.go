@@ -37,7 +37,7 @@ func (n *Nodes) DefaultEntry(ctx context.Context, machine string, uki bool) (ent
 	}
 }
 
-// efiVariable returns one of sd-boot's variables in lowercase. It has four bytes of attributes, and then ASCII in UTF-16.
+// efiVariable returns one of sd-boot's variables in lowercase. The file has four attribute bytes, then ASCII as UTF-16.
 func (s *session) efiVariable(ctx context.Context, name string) (string, error) {
 	const attributes, vendor = 4, "4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"
 
@@ -54,7 +54,8 @@ func (s *session) sdBootEntry(ctx context.Context) (name, release string, err er
 	return name, release, err
 }
 
-// sdBootDefault finds sd-boot's default entry. It compares versions first: after kexec, the booted entry can be stale.
+// sdBootDefault reports whether sd-boot's default entry is the running image. It compares their versions first, because
+// the booted entry can be stale after kexec.
 func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
 	name, release, err := s.sdBootEntry(ctx)
 	if err != nil {
@@ -75,9 +76,9 @@ func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, erro
 	return entry, err
 }
 
-// grubDefault infers the default, because GRUB's config is on a partition that is not mounted. Talos deletes its
-// fallback tag when it goes back by itself, and otherwise once the node is ready. A tag that has outlasted the boot
-// therefore means that Talos did not go back. Source: Talos, internal/app/machined/revert.go and
+// grubDefault infers whether GRUB's default entry is the running image, because GRUB's config is not mounted. An
+// upgrade sets a fallback tag, which Talos deletes when it rolls back by itself, and otherwise once the node is ready.
+// A tag that outlasted the boot thus means no rollback. Source: Talos, machined/revert.go and
 // DropUpgradeFallbackController.
 func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
 	// GRUB adds this argument. Without it, kexec has started the default entry.
@@ -105,7 +106,7 @@ func (n *Nodes) DropFallback(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		err := send(ctx, s, operationTimeout, s.conn.machine.MetaDelete, &machineapi.MetaDeleteRequest{Key: meta.Upgrade})
 		if errors.Is(err, ErrNotFound) || Permanent(err) {
-			return nil // There is none.
+			return nil // There is no fallback.
 		}
 
 		return err

@@ -38,7 +38,7 @@ func classify(ctx context.Context, err error, seen failure, where candidate) *no
 	}
 }
 
-// codeOf finds the code of an error, wrapped or not.
+// codeOf returns the gRPC code of an error, including DeadlineExceeded for an expired context.
 func codeOf(err error) codes.Code {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return codes.DeadlineExceeded
@@ -164,11 +164,11 @@ func describeConnectionError(err error) string {
 
 // messageOf returns the gRPC status message as one line of limited length. It keeps both ends, because the root cause comes last.
 func messageOf(err error) string {
-	const most = 256
+	const maxRunes = 256
 
 	text := prose.Printable(strings.Join(strings.Fields(status.Convert(err).Message()), " "))
-	if runes := []rune(text); len(runes) > most {
-		text = string(runes[:most/2-1]) + "…" + string(runes[len(runes)-most/2:])
+	if runes := []rune(text); len(runes) > maxRunes {
+		text = string(runes[:maxRunes/2-1]) + "…" + string(runes[len(runes)-maxRunes/2:])
 	}
 
 	return cmp.Or(text, "no reason given")

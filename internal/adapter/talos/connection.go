@@ -41,7 +41,7 @@ type connection struct {
 	dropped bool
 }
 
-// dial returns a connection that opens on first use. That, including the TLS handshake, may take a third of timeout.
+// dial returns a connection that opens on first use. Opening it, with the TLS handshake, may take a third of timeout.
 func dial(open Dialer, address string, config *tls.Config, until time.Time, timeout time.Duration) (*connection, error) {
 	seen := &trace{}
 
@@ -113,15 +113,12 @@ func (c *connection) drop() {
 	}
 }
 
-func (c *connection) fresh(clock clock.PassiveClock) bool { return clock.Now().Before(c.until) }
+func (c *connection) reusable(clock clock.PassiveClock) bool { return clock.Now().Before(c.until) }
 
 // trace records why a connection failed, which gRPC reports only as a string.
 type trace struct {
-	mu        sync.Mutex
-	dial      error
-	handshake error
-	alert     uint8
-	connected bool
+	mu   sync.Mutex
+	last failure
 }
 
 type failure struct {
@@ -134,28 +131,25 @@ func (t *trace) failure() failure {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return failure{dial: t.dial, handshake: t.handshake, alert: t.alert, connected: t.connected}
+	return t.last
 }
 
 func (t *trace) recordDial(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.dial = err
-	t.handshake = nil
-	t.alert = 0
-	t.connected = false
+	t.last = failure{dial: err}
 }
 
 func (t *trace) recordHandshake(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.handshake = err
-	t.connected = err == nil
+	t.last.handshake = err
+	t.last.connected = err == nil
 
 	if alert, ok := alertOf(err); ok {
-		t.alert = alert
+		t.last.alert = alert
 	}
 }
 

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// APIServerCrash returns a failed check if the container runtime shows that a node's API server keeps exiting. The
-// pod's status does not show that on the only control-plane node: Talos gets it from the kubelet, which needs an API
+// APIServerCrash returns a failed check and true if the container runtime shows that a node's API server keeps exiting.
+// On the only control-plane node, the pod's status cannot show that: Talos gets it from the kubelet, which needs an API
 // server to authorize the request.
 func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check health.Check, crashes bool) {
 	_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { // An error reports no crash.
@@ -52,8 +52,8 @@ func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check healt
 	return check, crashes
 }
 
-// exitedContainer returns a component's pod and one of its containers if all of those have exited, and otherwise no
-// container. The CRI lists the pod's sandbox as a container with the pod's ID. Source: Talos,
+// exitedContainer returns a component's pod sandbox and, if all of the pod's containers have exited, one of them.
+// Otherwise exited is nil. The CRI lists the sandbox as a container with the pod's ID. Source: Talos,
 // internal/pkg/containers/cri.
 func (s *session) exitedContainer(ctx context.Context, component string) (pod, exited *machineapi.ContainerInfo, _ error) {
 	request := &machineapi.ContainersRequest{Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI}

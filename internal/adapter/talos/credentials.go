@@ -88,31 +88,31 @@ func newAuthority(cluster string, credentials Credentials, clock clock.PassiveCl
 }
 
 // certificate returns a certificate for a role, which it reuses for a part of its lifetime.
-func (a *authority) certificate(of role.Role) (issued, error) {
+func (a *authority) certificate(forRole role.Role) (issued, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	if known := a.issued[of]; a.clock.Now().Before(known.until) {
-		return known, nil
+	if cached := a.issued[forRole]; a.clock.Now().Before(cached.until) {
+		return cached, nil
 	}
 
-	made, err := a.issue(of)
-	a.issued[of] = made
+	made, err := a.issue(forRole)
+	a.issued[forRole] = made
 
 	return made, err
 }
 
-func (a *authority) issue(of role.Role) (issued, error) {
+func (a *authority) issue(forRole role.Role) (issued, error) {
 	life := adminLife
 	reuse := adminReuse
-	if of == role.Reader {
+	if forRole == role.Reader {
 		life = readerLife
 		reuse = readerLife / 2
 	}
 
 	now := a.clock.Now()
 
-	pair, err := secrets.ClientCertificate(a.bundle, a.cluster, role.MakeSet(of), life, now)
+	pair, err := secrets.ClientCertificate(a.bundle, a.cluster, role.MakeSet(forRole), life, now)
 	if err != nil {
 		return issued{}, err
 	}
@@ -129,9 +129,9 @@ func (a *authority) issue(of role.Role) (issued, error) {
 // config returns a mutual TLS config. The node's certificate must come from a trusted CA, and cover the dialed host or
 // one of the backends: the addresses of the control-plane nodes to which the host may forward as a load balancer.
 // The certificate of a node that predates the load balancer lacks the host, and adding the host needs this connection.
-func (a *authority) config(own issued, host string, backends []string) *tls.Config {
+func (a *authority) config(clientCert issued, host string, backends []string) *tls.Config {
 	config := &tls.Config{
-		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*own.certificate}, Time: a.clock.Now,
+		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*clientCert.certificate}, Time: a.clock.Now,
 	}
 
 	if len(backends) > 0 {
@@ -142,7 +142,7 @@ func (a *authority) config(own issued, host string, backends []string) *tls.Conf
 	return config
 }
 
-// verify checks a server's chain as crypto/tls does, which has already rejected an empty one.
+// verify checks that a server's chain is trusted and covers host or a backend. crypto/tls has rejected an empty chain.
 func (a *authority) verify(chain []*stdx509.Certificate, host string, backends []string) error {
 	options := stdx509.VerifyOptions{DNSName: host, Roots: a.roots, Intermediates: stdx509.NewCertPool(), CurrentTime: a.clock.Now()}
 

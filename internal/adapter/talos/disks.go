@@ -120,9 +120,9 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	return err
 }
 
-// identifyVolumes sets the disk name of each volume, and lists other disks that have a partition with its label. It
-// also adds the UUID of a whole-disk volume, which its status lacks in the boot that formats it. Source: Talos,
-// controllers/block/internal/volumes/locate.go.
+// identifyVolumes sets each volume's DiskName, and its Copies: other disks that have a partition with its label. It
+// also sets the UUID of a whole-disk volume, which Talos omits from the status during the boot that formats it. Source:
+// Talos, controllers/block/internal/volumes/locate.go.
 func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
 	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
 		return nil

@@ -23,7 +23,7 @@ import (
 
 const etcdService = "etcd"
 
-// observeEtcd calls etcd only if its service is running, because the calls would otherwise block for seconds.
+// observeEtcd sets node.Etcd. It queries etcd only if the service runs, because the calls would block for seconds.
 func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	view := etcd.View{Answered: true}
 
@@ -45,7 +45,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	if view.Self == 0 {
 		data, err := s.etcdData(ctx)
 		view.Data = data
-		node.gap("its etcd data", err)
+		node.recordGap("its etcd data", err)
 	}
 
 	node.Etcd = view
@@ -53,14 +53,14 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 
 func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	var (
-		own                              *machineapi.EtcdMemberStatus
+		self                             *machineapi.EtcdMemberStatus
 		members                          []etcd.Member
 		alarms                           []etcd.Alarm
 		statusErr, membersErr, alarmsErr error
 		reads                            sync.WaitGroup
 	)
 
-	reads.Go(func() { own, statusErr = s.etcdStatus(ctx) })
+	reads.Go(func() { self, statusErr = s.etcdStatus(ctx) })
 	reads.Go(func() { members, membersErr = s.etcdMembers(ctx, ownMember) })
 	reads.Go(func() { alarms, alarmsErr = s.etcdAlarms(ctx) })
 	reads.Wait()
@@ -71,24 +71,24 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 		return
 	}
 
-	view.Self = etcd.MemberID(own.GetMemberId())
-	view.Leader = etcd.MemberID(own.GetLeader())
-	view.Applied = own.GetRaftAppliedIndex()
-	view.Errors = own.GetErrors()
+	view.Self = etcd.MemberID(self.GetMemberId())
+	view.Leader = etcd.MemberID(self.GetLeader())
+	view.Applied = self.GetRaftAppliedIndex()
+	view.Errors = self.GetErrors()
 	view.Data = etcd.DataPresent
-	view.Database = etcd.Database{Size: own.GetDbSize(), InUse: own.GetDbSizeInUse()}
-	node.Learner = own.GetIsLearner()
-	node.EtcdServer = own.GetProtocolVersion()
-	node.EtcdStorage = own.GetStorageVersion()
+	view.Database = etcd.Database{Size: self.GetDbSize(), InUse: self.GetDbSizeInUse()}
+	node.Learner = self.GetIsLearner()
+	node.EtcdServer = self.GetProtocolVersion()
+	node.EtcdStorage = self.GetStorageVersion()
 
 	// A learner cannot list members, which is not a failure.
 	if membersErr != nil && !node.Learner {
 		view.Problem = "failed to list etcd members: " + asNodeError(membersErr).message
-		node.gap("its etcd members", membersErr)
+		node.recordGap("its etcd members", membersErr)
 	}
 
 	if alarmsErr != nil && !node.Learner {
-		node.gap("its etcd alarms", alarmsErr)
+		node.recordGap("its etcd alarms", alarmsErr)
 	}
 
 	view.Members = members
@@ -98,16 +98,16 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 func (s *session) etcdStatus(ctx context.Context) (*machineapi.EtcdMemberStatus, error) {
 	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.EtcdStatus, &emptypb.Empty{})
 
-	var own *machineapi.EtcdMemberStatus
+	var self *machineapi.EtcdMemberStatus
 	for _, message := range response.GetMessages() {
-		own = message.GetMemberStatus()
+		self = message.GetMemberStatus()
 	}
 
-	if err == nil && own.GetMemberId() == 0 {
+	if err == nil && self.GetMemberId() == 0 {
 		return nil, &nodeError{ErrFailed, "its node did not report its etcd member ID"}
 	}
 
-	return own, err
+	return self, err
 }
 
 // ownMember and anyMember select the etcd member that a member list comes from.

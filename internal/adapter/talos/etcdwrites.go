@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// EtcdWrites reports whether the etcd of an observed node has written its data in this boot. A process that keeps
-// exiting, for example because of an unknown flag, may never have opened it, which the times of the files show.
+// EtcdWrites reports whether a node's etcd has written to its data in this boot. An etcd that keeps exiting, such as
+// over an unknown flag, may never have opened its files, so their times are compared with the start of machined.
 func (n *Nodes) EtcdWrites(ctx context.Context, node Node) etcd.Writes {
 	service, _ := node.Service(etcdService)
 	machined, booted := node.Service("machined")
@@ -50,7 +50,7 @@ func (n *Nodes) etcdModified(ctx context.Context, machine string) (time.Time, er
 			return err
 		}
 
-		return io.EOF
+		return io.EOF // nothing was listed
 	})
 
 	return time.Unix(last, 0), err

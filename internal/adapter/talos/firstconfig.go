@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// DescribeConfig returns the settings of a machine config that depend on its host. It finds none in a config that it
-// cannot load, and leaves that to the host's own validation.
+// DescribeConfig returns the settings of a machine config that depend on its host. If the config cannot be loaded, it
+// returns the zero value, and the host's own validation reports the error.
 func DescribeConfig(data []byte) hosts.Config {
 	loaded, err := configloader.NewFromBytes(data)
 	if err != nil || loaded.Machine() == nil {

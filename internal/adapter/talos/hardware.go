@@ -29,7 +29,7 @@ const (
 	maxReportedLength = 200
 )
 
-// reportable makes text from an unauthenticated host fit for status and for a terminal.
+// reportable shortens text from an unauthenticated host to one line that is safe for a status or a terminal.
 func reportable(text string) string { return prose.ShortenTo(prose.InLine(text), maxReportedLength) }
 
 func firstItems[T any](items []T) []T { return items[:min(len(items), maxReportedItems)] }
@@ -127,9 +127,9 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 	return nil
 }
 
-// tableOf returns the partitions that Talos finds on a disk, in the order of their numbers. Talos reports the offset 0
-// for a partition that it has last probed by itself, as is common after formatting it. Such a one is taken to follow
-// its predecessor, which is where Talos creates it. Source: Talos, controllers/block/discovery.go.
+// tableOf returns the partitions that Talos finds on a disk, by number. Talos reports offset 0 for a partition that it
+// last probed on its own, as is common after formatting. Such a partition is assumed to follow the previous one, where
+// Talos creates it. Source: Talos, controllers/block/discovery.go.
 func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volumes.Partition {
 	const alignment = 1 << 20
 
@@ -156,7 +156,7 @@ func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volum
 	return firstItems(table)
 }
 
-// recognizedContent returns what Talos finds on each disk, by its ID.
+// recognizedContent returns what each disk is used for, and the format of each disk and partition, by their IDs.
 func recognizedContent(discovered safe.List[*block.DiscoveredVolume]) (uses map[string]infrastructurev1.DiskUse, formats map[string]string) {
 	uses = map[string]infrastructurev1.DiskUse{}
 	formats = map[string]string{}

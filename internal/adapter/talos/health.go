@@ -102,9 +102,9 @@ func (n Node) serviceProblems() (unhealthy, waiting []string) {
 	return unhealthy, waiting
 }
 
-// Problems returns why the node is unhealthy, and notes, which do not make it so. It follows Talos' readiness, but
-// tolerates a NotReady Node while no other Node is ready: that indicates a missing or broken CNI, which the control
-// plane does not need.
+// Problems returns why the node is unhealthy, and notes that are only informational. It follows Talos' readiness, but
+// tolerates a NotReady Node unless othersReady: if no Node is ready, the CNI is missing or broken, and the control
+// plane does not need it.
 func (n Node) Problems(othersReady bool) (problems, notes []string) {
 	unhealthy, waiting := n.serviceProblems()
 
@@ -211,15 +211,15 @@ func (s Service) check() health.Check {
 // apiServerStart is how long an API server may need once its pod is ready. Before contract v1.14, ready means running.
 const apiServerStart = 30 * time.Second
 
-// exitedBesideAPIServer reports whether a component exited after the API server was up. Before that, exits are normal.
-func (n Node) exitedBesideAPIServer(pod StaticPod) bool {
+// exitedAfterAPIServerUp reports whether a component exited after the API server was up. Before that, exits are normal.
+func (n Node) exitedAfterAPIServerUp(pod StaticPod) bool {
 	server, _ := n.StaticPod(k8s.APIServerID)
 
 	return server.Ready && !server.readySince.IsZero() && pod.lastStarted.Sub(server.readySince) > apiServerStart
 }
 
-// podCheck evaluates a component's static pod. It reports a crash only once the component's last error is known,
-// because a crash causes the change to be undone, and the error can no longer be read then.
+// podCheck evaluates a component's static pod. It reports a crash only once the component's last error has been read,
+// because the report makes Ichor revert the config change, after which the error is lost.
 func (n Node) podCheck(component string) health.Check {
 	check := health.Check{Name: component}
 
@@ -234,7 +234,7 @@ func (n Node) podCheck(component string) health.Check {
 		check.Problem = component + " keeps exiting: " + pod.lastError
 		check.Severity = health.Restarting
 
-		if component == k8s.APIServerID || n.exitedBesideAPIServer(pod) {
+		if component == k8s.APIServerID || n.exitedAfterAPIServerUp(pod) {
 			check.Severity = health.Crashing
 		}
 	case !pod.Ready:

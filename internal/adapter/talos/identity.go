@@ -83,9 +83,9 @@ func (n *Nodes) identifyByAddress(m *Machine, f facts) (proof, error) {
 }
 
 // ownerOfName returns another Machine with the responding node's Node name, if any.
-func (n *Nodes) ownerOfName(f facts, beside string) string {
+func (n *Nodes) ownerOfName(f facts, except string) string {
 	for name, m := range n.machines {
-		if name != beside && f.nodeName != "" && strings.EqualFold(m.NodeName, f.nodeName) {
+		if name != except && f.nodeName != "" && strings.EqualFold(m.NodeName, f.nodeName) {
 			return name
 		}
 	}
@@ -108,7 +108,8 @@ func (n *Nodes) ownerOfMember(m *Machine, member etcd.MemberID) string {
 	return ""
 }
 
-// SameUUID compares UUIDs of systems. Firmware and kernel do not agree on the order of the bytes in the first three groups.
+// SameUUID reports whether two valid system UUIDs match. Firmware and kernel may order the first three groups
+// differently.
 func SameUUID(a, b string) bool {
 	one, errOne := uuid.Parse(a)
 	two, errTwo := uuid.Parse(b)

@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// DefaultImages returns a Talos release's default images, as far as a node shows them. It is empty unless the node is
-// ready and runs that release. A worker shows only the pause image, and no node shows an overridden default.
+// DefaultImages returns a Talos release's default images, as read from a node. It is empty unless the node is ready and
+// runs that release. A worker yields only the pause image, and images that the config overrides are omitted.
 func (n *Nodes) DefaultImages(ctx context.Context, machine, release string) (version.Images, error) {
 	node, err := n.Probe(ctx, machine)
 	if err != nil || node.Version != release || node.NotReady != "" {
@@ -64,7 +64,7 @@ func (s *session) usedImages(ctx context.Context) (version.Images, error) {
 	return used, errors.Join(pauseErr, etcdErr, manifestsErr)
 }
 
-// newestPauseImage reads the CRI's images, because no resource names the pause image. Those of earlier releases stay on the node.
+// newestPauseImage returns the CRI's pause image with the highest version. No resource names the one in use.
 func (s *session) newestPauseImage(ctx context.Context) (reference string, _ error) {
 	var newest semver.Version
 

@@ -28,8 +28,8 @@ const (
 	maxQuoted = 400
 )
 
-// quoteErrors sets the last errors of the failing services and static pods. It needs the node's config to mask its
-// secrets, and quotes nothing without it.
+// quoteErrors adds to each failing service and static pod the last error from its log. It adds none if it cannot read
+// the node's config, which it needs to mask secrets.
 func (s *session) quoteErrors(ctx context.Context, node *Node) {
 	if !slices.ContainsFunc(node.Services, Service.failing) && !slices.ContainsFunc(node.StaticPods, func(p StaticPod) bool { return p.Crashing }) {
 		return
@@ -95,8 +95,8 @@ func (s *session) redactor(ctx context.Context) (func(string) string, error) {
 	return merge.Redactor(config, concealed...)
 }
 
-// Conceal masks values in all errors that are quoted from now on. A node's config does not show which values came from
-// Secrets, and a failed container's log outlasts the config that was undone.
+// Conceal masks values in all log errors that are reported from now on. The node's config is not enough for that: it
+// does not show which values came from Secrets, and a failed container's log outlasts a reverted config.
 func (n *Nodes) Conceal(values ...string) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -127,7 +127,7 @@ func (s *session) podLog(ctx context.Context, pod StaticPod) string {
 	return ""
 }
 
-// containerLog returns what could be read. It leaves the connection alone after an error, because a quote is optional.
+// containerLog returns the end of a container's log, or "" on error. Unlike s.call, it keeps a failed connection.
 func (s *session) containerLog(ctx context.Context, id string) string {
 	var log strings.Builder
 

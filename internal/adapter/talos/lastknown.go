@@ -51,8 +51,8 @@ func (m *Machine) fallback() lastKnown {
 	return known
 }
 
-// NextLastKnown returns the value for LastKnownNodeAnnotation, given the Node's addresses. Only the provider's report
-// renews the identity, because a machine that takes over an address may also take over the Node's name.
+// NextLastKnown returns the new value of LastKnownNodeAnnotation, given the Node's addresses. The recorded identity is
+// replaced only while the provider reports an IP: a machine that takes over an address may take the Node's name too.
 func (m *Machine) NextLastKnown(ofNode []corev1.NodeAddress) string {
 	known := m.fallback()
 	if known.NodeName == "" {
@@ -87,7 +87,8 @@ func (k lastKnown) has(route candidate) bool {
 	return slices.ContainsFunc(k.Addresses, func(a clusterv1.MachineAddress) bool { return nodeaddress.Canonical(a.Address) == route.host() })
 }
 
-// verify requires that the name or the system UUID matches, and that neither differs. The address itself is no evidence.
+// verify checks that the responding node is the recorded one: its name or system UUID must match, and neither may
+// differ.
 func (k lastKnown) verify(f facts) error {
 	sameName := strings.EqualFold(k.NodeName, f.nodeName)
 	sameSystem := SameUUID(k.SystemUUID, f.uuid)

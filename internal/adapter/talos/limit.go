@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
-// limitStream ends any log, file or list of a node at the limit of a response. Talos keeps about 1 MiB of each service's log.
+// limitStream is a gRPC interceptor that fails a stream above bounded.MaxResponse. A Talos service's log is about 1
+// MiB.
 func limitStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	stream, err := open(ctx, desc, conn, method, options...)

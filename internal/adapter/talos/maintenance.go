@@ -33,7 +33,7 @@ type maintenanceConnection struct {
 	fingerprint string
 }
 
-// dialMaintenance accepts only the certificate with the fingerprint or, if that is empty, the first one it sees.
+// dialMaintenance returns a connection that accepts only the certificate with the fingerprint, or if "", the first one.
 func dialMaintenance(address, fingerprint string, timeout time.Duration) (_ *maintenanceConnection, err error) {
 	c := &maintenanceConnection{fingerprint: fingerprint}
 
@@ -145,7 +145,8 @@ func (c *maintenanceConnection) describe(ctx context.Context) (hosts.Node, error
 	return node, err
 }
 
-// readVersion falls back to resources, because Talos 1.12 does not serve the call in maintenance mode.
+// readVersion reads the Talos version and platform, from resources on Talos 1.12, whose maintenance mode lacks the
+// call.
 func (c *maintenanceConnection) readVersion(ctx context.Context, into *hosts.Node) error {
 	response, err := c.machine.Version(ctx, &emptypb.Empty{})
 	for _, message := range response.GetMessages() {

@@ -127,9 +127,9 @@ func (n Node) identity() string {
 }
 
 func unobserved(machine string, err error) Node {
-	known := asNodeError(err)
+	failure := asNodeError(err)
 
-	return Node{Machine: machine, Err: known.of(machine), Etcd: etcd.View{Problem: known.message}}
+	return Node{Machine: machine, Err: failure.of(machine), Etcd: etcd.View{Problem: failure.message}}
 }
 
 // APIServerAddress returns the host and port of the node's own API server.

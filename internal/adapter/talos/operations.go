@@ -50,14 +50,14 @@ func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 // not the leader, it does nothing and returns "". ErrPrecondition means that the node runs a different member.
 func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd.MemberID) (leader string, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		own, err := s.etcdStatus(ctx)
+		self, err := s.etcdStatus(ctx)
 
 		switch {
 		case err != nil:
 			return err
-		case etcd.MemberID(own.GetMemberId()) != from:
-			return s.otherMember(etcd.MemberID(own.GetMemberId()), from)
-		case own.GetLeader() != own.GetMemberId():
+		case etcd.MemberID(self.GetMemberId()) != from:
+			return s.otherMember(etcd.MemberID(self.GetMemberId()), from)
+		case self.GetLeader() != self.GetMemberId():
 			return nil
 		}
 
@@ -79,10 +79,10 @@ func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd
 // Here and in the other disruptive calls, checked is the time of the oldest fact that permits the call. See ErrExpired.
 func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		own, err := s.etcdStatus(ctx)
+		self, err := s.etcdStatus(ctx)
 
 		// The member is not running on this node, which is a success only if it has already left.
-		if err != nil || etcd.MemberID(own.GetMemberId()) != member {
+		if err != nil || etcd.MemberID(self.GetMemberId()) != member {
 			gone, listErr := s.isRemoved(ctx, member, anyMember)
 
 			switch {
@@ -91,7 +91,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			case err != nil:
 				return &nodeError{ErrNotReady, fmt.Sprintf("etcd is not responding on the node, so member %s cannot leave: %s", member, asNodeError(err).message)}
 			default:
-				return s.otherMember(etcd.MemberID(own.GetMemberId()), member)
+				return s.otherMember(etcd.MemberID(self.GetMemberId()), member)
 			}
 		}
 
@@ -123,12 +123,12 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 // was already removed. ErrPrecondition means that the member runs on that node.
 func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID, checked time.Time) error {
 	return n.operate(ctx, through, admin, func(ctx context.Context, s *session) error {
-		own, err := s.etcdStatus(ctx)
+		self, err := s.etcdStatus(ctx)
 
 		switch {
 		case err != nil:
 			return err
-		case etcd.MemberID(own.GetMemberId()) == member:
+		case etcd.MemberID(self.GetMemberId()) == member:
 			return &nodeError{ErrPrecondition, fmt.Sprintf("etcd member %s runs on this node and must be removed through another", member)}
 		}
 
@@ -168,13 +168,13 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string, checked time.Time)
 }
 
 // operate connects to a Machine's node with the given role and runs do on the connection that verified its identity.
-func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do func(context.Context, *session) error) error {
+func (n *Nodes) operate(ctx context.Context, machine string, asRole role.Role, do func(context.Context, *session) error) error {
 	m := n.machines[machine]
 	if m == nil {
 		return (&nodeError{ErrNotFound, "is not a Machine of the cluster"}).of(machine)
 	}
 
-	s, err := n.sessionFor(ctx, m, of)
+	s, err := n.sessionFor(ctx, m, asRole)
 	if err != nil {
 		return asNodeError(err).of(machine)
 	}
@@ -185,15 +185,15 @@ func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do fu
 		return asNodeError(err).of(machine)
 	}
 
-	if kept := of == admin && n.idle.keep(s); !kept {
+	if kept := asRole == admin && n.idle.keep(s); !kept {
 		s.close()
 	}
 
 	return nil
 }
 
-func (n *Nodes) sessionFor(ctx context.Context, m *Machine, of role.Role) (*session, error) {
-	if of == admin {
+func (n *Nodes) sessionFor(ctx context.Context, m *Machine, asRole role.Role) (*session, error) {
+	if asRole == admin {
 		if s := n.idle.take(m); s != nil {
 			return s, nil
 		}
@@ -202,7 +202,7 @@ func (n *Nodes) sessionFor(ctx context.Context, m *Machine, of role.Role) (*sess
 	ctx, cancel := context.WithTimeout(ctx, n.cluster.timeout)
 	defer cancel()
 
-	return n.open(ctx, m, of)
+	return n.open(ctx, m, asRole)
 }
 
 func (s *session) verifyNoEtcdData(ctx context.Context) error {
@@ -220,8 +220,8 @@ func (s *session) verifyNoEtcdData(ctx context.Context) error {
 	}
 }
 
-func (s *session) otherMember(is, meant etcd.MemberID) error {
-	return &nodeError{ErrPrecondition, fmt.Sprintf("its node is now etcd member %s, expected %s", is, meant)}
+func (s *session) otherMember(actual, expected etcd.MemberID) error {
+	return &nodeError{ErrPrecondition, fmt.Sprintf("its node is now etcd member %s, expected %s", actual, expected)}
 }
 
 // isRemoved reports whether a member is absent from the member list. An error means unknown.

@@ -85,9 +85,9 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 		return nil, fmt.Errorf("cluster %s: %w: the connections to all nodes are closed", key.Name, ErrStopped)
 	}
 
-	known := p.clusters[key]
-	if known != nil && known.fingerprint == fingerprint {
-		return known, nil
+	existing := p.clusters[key]
+	if existing != nil && existing.fingerprint == fingerprint {
+		return existing, nil
 	}
 
 	issuer, err := newAuthority(key.Name, credentials, p.clock)
@@ -95,8 +95,8 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 		return nil, fmt.Errorf("cluster %s: %w", key.Name, err)
 	}
 
-	if known != nil {
-		known.close()
+	if existing != nil {
+		existing.close()
 	}
 
 	cluster := &Cluster{
@@ -112,12 +112,12 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 // Forget closes the connections to a cluster's nodes. Call it when the cluster is gone.
 func (p *Pool) Forget(key types.NamespacedName) {
 	p.mu.Lock()
-	known := p.clusters[key]
+	cluster := p.clusters[key]
 	delete(p.clusters, key)
 	p.mu.Unlock()
 
-	if known != nil {
-		known.close()
+	if cluster != nil {
+		cluster.close()
 	}
 }
 
@@ -129,7 +129,7 @@ func (p *Pool) Start(ctx context.Context) error {
 	return nil
 }
 
-// NeedLeaderElection is false: connections are the process's own.
+// NeedLeaderElection returns false, because every manager process has its own connections to close.
 func (p *Pool) NeedLeaderElection() bool { return false }
 
 // Close closes all connections. The Pool cannot be reused.
@@ -170,7 +170,7 @@ type Cluster struct {
 }
 
 // connect returns a connection for a role, which the caller must release. Only reader connections are shared.
-func (c *Cluster) connect(address string, behind []string, of role.Role) (*connection, error) {
+func (c *Cluster) connect(address string, backends []string, asRole role.Role) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -178,29 +178,29 @@ func (c *Cluster) connect(address string, behind []string, of role.Role) (*conne
 		return nil, &nodeError{ErrStopped, "request not sent: the cluster's connections are closed"}
 	}
 
-	if of == role.Reader {
-		if known := c.connections[address]; known != nil {
-			if known.fresh(c.clock) && known.acquire() {
-				return known, nil
+	if asRole == role.Reader {
+		if cached := c.connections[address]; cached != nil {
+			if cached.reusable(c.clock) && cached.acquire() {
+				return cached, nil
 			}
 
-			known.drop()
+			cached.drop()
 		}
 	}
 
-	cert, err := c.authority.certificate(of)
+	cert, err := c.authority.certificate(asRole)
 	if err != nil {
 		return nil, &nodeError{ErrFailed, err.Error()}
 	}
 
-	conn, err := dial(c.dial, address, c.authority.config(cert, nodeaddress.HostOf(address), behind), cert.until, c.timeout)
+	conn, err := dial(c.dial, address, c.authority.config(cert, nodeaddress.HostOf(address), backends), cert.until, c.timeout)
 	if err != nil {
 		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}
 
 	conn.acquire()
 
-	if of == role.Reader {
+	if asRole == role.Reader {
 		c.connections[address] = conn
 	} else {
 		conn.drop() // closes on release

@@ -81,7 +81,7 @@ func (f facts) notReady() string {
 	}
 }
 
-// bootID reads the kernel's file on Talos before 1.14, which has no resource for it.
+// bootID returns the node's boot ID. Talos before 1.14 has no resource for it, so the kernel's file is read there.
 func (s *session) bootID(ctx context.Context) (string, error) {
 	if s.facts.bootID != "" {
 		return s.facts.bootID, nil
@@ -90,7 +90,7 @@ func (s *session) bootID(ctx context.Context) (string, error) {
 	return s.readFile(ctx, "/proc/sys/kernel/random/boot_id")
 }
 
-// readFile returns the trimmed content of a file that is not empty.
+// readFile returns the trimmed content of a file on the node. An empty file is an error.
 func (s *session) readFile(ctx context.Context, path string) (string, error) {
 	var content strings.Builder
 

@@ -70,7 +70,7 @@ func (s *session) images(ctx context.Context, system bool) ([]string, error) {
 	return xslices.Map(images, (*machineapi.ImageListResponse).GetName), err
 }
 
-// PullFailures returns those of SampleImages that a node cannot start to pull before ctx expires, each with the cause.
+// PullFailures returns the cause for each of the sample images that a node cannot start to pull before ctx expires.
 func (n *Nodes) PullFailures(ctx context.Context, machine string, samples []string) (failures map[string]string, err error) {
 	failures = map[string]string{}
 
@@ -130,7 +130,8 @@ func (s *session) startPull(ctx context.Context, image string) error {
 	return err
 }
 
-// reachRegistry requests a digest that no image has. Talos 1.12 cannot remove an image, so a real pull could not be repeated.
+// reachRegistry tests a registry on Talos 1.12 by pulling a digest that does not exist, so NotFound means success. That
+// version cannot remove an image, so a real pull would contact the registry only once.
 func (s *session) reachRegistry(ctx context.Context, image string) error {
 	absent := image + "@sha256:" + strings.Repeat("0", 64)
 

@@ -19,8 +19,8 @@ import (
 // noSuchHost is in the error of a query for which a DNS server responded that the name does not exist.
 const noSuchHost = "no such host"
 
-// queryTime makes the node resolve a server's name and query it. The error is not classified, because a timeout is a
-// result. Source: Talos, internal/app/machined/internal/server/v1alpha1/v1alpha1_time.go.
+// queryTime makes the node resolve and query a time server. It returns the raw error, because callers treat a timeout
+// as a result. Source: Talos, internal/app/machined/internal/server/v1alpha1/v1alpha1_time.go.
 func (s *session) queryTime(ctx context.Context, server string) error {
 	_, err := timeapi.NewTimeServiceClient(s.conn.grpc).TimeCheck(s.outgoing(ctx), &timeapi.TimeRequest{Server: server})
 

@@ -25,7 +25,8 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// readFacts reads the node's identity and status concurrently. Each read is a call, so the details are optional.
+// readFacts reads the node's identity and status concurrently. withDetails adds readDetails, which costs four more
+// calls.
 func (s *session) readFacts(ctx context.Context, withDetails bool) (facts, error) {
 	var (
 		f     facts
@@ -59,7 +60,7 @@ func (s *session) readFacts(ctx context.Context, withDetails bool) (facts, error
 	return f, err
 }
 
-// readDetails does nothing if the details are known.
+// readDetails reads the node's hostname, addresses, system UUID and time sync state, unless into already has them.
 func (s *session) readDetails(ctx context.Context, into *details) error {
 	if into.known {
 		return nil
@@ -198,8 +199,8 @@ func (s *session) readNode(ctx context.Context) Node {
 
 	reads.Wait()
 
-	node.gap("its services", servicesErr)
-	node.gap("its static pods", cmp.Or(podsErr, wantedErr))
+	node.recordGap("its services", servicesErr)
+	node.recordGap("its static pods", cmp.Or(podsErr, wantedErr))
 	s.quoteErrors(ctx, &node)
 
 	if !f.controlPlane {
@@ -216,7 +217,7 @@ func (s *session) readNode(ctx context.Context) Node {
 	return node
 }
 
-func (n *Node) gap(what string, err error) {
+func (n *Node) recordGap(what string, err error) {
 	if err != nil {
 		n.Gaps = append(n.Gaps, fmt.Sprintf("%s: %s", what, asNodeError(err).message))
 	}
@@ -224,8 +225,8 @@ func (n *Node) gap(what string, err error) {
 
 // asNodeError returns the classified error in err, or classifies it as ErrFailed.
 func asNodeError(err error) *nodeError {
-	if known, ok := errors.AsType[*nodeError](err); ok {
-		return known
+	if classified, ok := errors.AsType[*nodeError](err); ok {
+		return classified
 	}
 
 	return &nodeError{ErrFailed, messageOf(err)}

@@ -80,7 +80,8 @@ func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []strin
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks, checked) })
 }
 
-// ResetUnjoined is ShutDown for a host that nothing could power on again. It resets the node instead, unless that is a container.
+// ResetUnjoined resets a node without etcd data, or stops it in a container. It replaces ShutDown for a TalosHost,
+// which nothing could power on again.
 func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := s.verifyNoEtcdData(ctx); err != nil {
@@ -95,7 +96,8 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 	})
 }
 
-// StopFormerMember shuts down a node with etcd data, without a drain. With erase, it resets any but a container.
+// StopFormerMember shuts down a node with etcd data without a drain, or with erase resets it. A container is just
+// stopped.
 func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		switch {
@@ -116,12 +118,12 @@ func (n *Nodes) StopContainer(ctx context.Context, machine, bootID string) error
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.stopContainer(ctx) })
 }
 
-// Restart reboots a node whose installation has failed. It then forgets its config. The call is made only during the given boot.
+// Restart reboots a node whose installation has failed, which discards its config. It acts only during the given boot.
 func (n *Nodes) Restart(ctx context.Context, machine, bootID string) error {
 	return n.Reboot(ctx, machine, RebootOptions{}, Once{BootID: bootID, Claim: func(context.Context) error { return nil }})
 }
 
-// stopContainer uses a reset that names nothing to wipe, because a container rejects Shutdown.
+// stopContainer stops a node in container mode. That rejects Shutdown, so it sends a Reset with nothing to wipe.
 func (s *session) stopContainer(ctx context.Context) error {
 	return send(ctx, s, operationTimeout, s.conn.machine.Reset, &machineapi.ResetRequest{Mode: machineapi.ResetRequest_USER_DISKS})
 }

@@ -60,7 +60,7 @@ func (s Service) Required() bool { return slices.Contains(requiredServices, s.ID
 
 var requiredServices = []string{"apid", "containerd", "cri", etcdService, "kubelet", "machined", "trustd"}
 
-// failing stays true during the short runs of a required service that Talos restarts every five seconds.
+// failing reports whether a required service failed and has not been healthy since, even if a restart is running now.
 func (s Service) failing() bool {
 	healthy := s.Running() && s.Healthy != nil && *s.Healthy
 

@@ -47,7 +47,7 @@ type session struct {
 
 // open returns a session on the first working route to a Machine's node, or the most informative error. The caller must
 // close the session.
-func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, error) {
+func (n *Nodes) open(ctx context.Context, m *Machine, asRole role.Role) (*session, error) {
 	routes, why := n.reach.candidates(m, n.shared)
 	if len(routes) == 0 {
 		return nil, &nodeError{ErrNoAddress, why}
@@ -58,7 +58,7 @@ func (n *Nodes) open(ctx context.Context, m *Machine, of role.Role) (*session, e
 		routes = slices.Insert(slices.DeleteFunc(routes, func(route candidate) bool { return route == last }), 0, last)
 	}
 
-	s, err := n.race(ctx, m, routes, of)
+	s, err := n.race(ctx, m, routes, asRole)
 	if err != nil {
 		return nil, withUntriedRoutes(err, why)
 	}
@@ -87,7 +87,7 @@ type attempt struct {
 }
 
 // race tries the routes with staggered starts and returns the first success.
-func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, of role.Role) (*session, error) {
+func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, asRole role.Role) (*session, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
@@ -99,7 +99,7 @@ func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, of rol
 			started++
 
 			go func() {
-				s, err := n.try(ctx, m, route, of)
+				s, err := n.try(ctx, m, route, asRole)
 				results <- attempt{s, err}
 			}()
 		}
@@ -157,13 +157,13 @@ func mostRelevantError(failures []error) error {
 	return slices.MinFunc(failures, func(a, b error) int { return rank(a) - rank(b) })
 }
 
-func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Role) (*session, error) {
-	conn, err := n.cluster.connect(route.dial, n.behindEndpoints, of)
+func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, asRole role.Role) (*session, error) {
+	conn, err := n.cluster.connect(route.dial, n.behindEndpoints, asRole)
 	if err != nil {
 		return nil, err
 	}
 
-	s := &session{nodes: n, m: m, route: route, conn: conn, role: of}
+	s := &session{nodes: n, m: m, route: route, conn: conn, role: asRole}
 
 	if err := s.verifyIdentity(ctx); err != nil {
 		s.close()
@@ -207,7 +207,7 @@ func (s *session) verifyIdentity(ctx context.Context) error {
 	return err
 }
 
-// explain checks whether a node with an untrusted certificate is in maintenance mode.
+// explain returns ErrMaintenance in place of err if a node with an untrusted certificate is in maintenance mode.
 func (n *Nodes) explain(ctx context.Context, err error, route candidate) error {
 	if isUntrusted(err) && route.node == "" && n.cluster.inMaintenance(ctx, route) {
 		return &nodeError{ErrMaintenance, "its node at " + route.String() + " is in maintenance mode: it has no configuration or rejected it; check its console"}
@@ -220,7 +220,7 @@ func isUntrusted(err error) bool { return errors.Is(err, ErrForeign) || errors.I
 
 func (s *session) close() { s.conn.release() }
 
-// outgoing sets the target node for proxied calls.
+// outgoing adds the target node to the context's gRPC metadata if the route goes through a proxying endpoint.
 func (s *session) outgoing(ctx context.Context) context.Context {
 	if s.route.node == "" {
 		return ctx
@@ -238,8 +238,8 @@ func (s *session) query(ctx context.Context, call func(context.Context) error) e
 
 // call makes one call with a timeout and classifies its error. It discards the connection after a transport failure,
 // but not after an error response such as PermissionDenied.
-func (s *session) call(ctx context.Context, bound time.Duration, call func(context.Context) error) error {
-	bounded, cancel := context.WithTimeout(s.outgoing(ctx), bound)
+func (s *session) call(ctx context.Context, timeout time.Duration, call func(context.Context) error) error {
+	bounded, cancel := context.WithTimeout(s.outgoing(ctx), timeout)
 	defer cancel()
 
 	err := call(bounded)

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// Sharing returns a client whose privileged calls to a node follow each other on one connection, and a function that
-// closes it. Only the first call then proves that the node accepts a new connection. Use it for one reconcile.
+// Sharing returns a client whose consecutive admin calls to a node reuse one connection, and a function that closes it.
+// Only the first call then proves that the node accepts a new connection. Use it for one reconcile.
 func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
 	sharing := *n
 	sharing.idle = &idleSession{}
@@ -16,7 +16,8 @@ func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
 	return &sharing, sharing.idle.stop
 }
 
-// refresh brings what a reused session knows about its node up to date. The same boot ID shows that it is the same node.
+// refresh rereads the node's status if the session was reused, and verifies its identity again unless the boot ID is
+// the same.
 func (s *session) refresh(ctx context.Context) error {
 	if !s.reused {
 		return nil
@@ -66,7 +67,7 @@ func (i *idleSession) take(m *Machine) *session {
 	return s
 }
 
-// keep stores a session for reuse, unless it has failed or one is already stored. If not, the caller still owns it.
+// keep stores a session for reuse. It returns false, and the caller must close it, if it failed or the slot is taken.
 func (i *idleSession) keep(s *session) bool {
 	if i == nil || s.failed.Load() {
 		return false

@@ -195,7 +195,8 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	return nil
 }
 
-// staticPodSpecs reads the static pods, as admin if Talos (1.15 and later) requires it. The redacted form lacks flags.
+// staticPodSpecs reads the static pods. Talos 1.15 and later show their flags only to admins, so it retries with that
+// role.
 func (s *session) staticPodSpecs(ctx context.Context) ([]*k8s.StaticPod, error) {
 	pods, err := readAll[*k8s.StaticPod](ctx, s)
 	if s.role == admin || !errors.Is(err, ErrRefused) {

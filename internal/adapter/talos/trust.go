@@ -18,7 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// Trust reads what each node trusts in place of one of the cluster's CAs, over new connections.
+// Trust reads, over new connections, which certificates each node currently trusts as the cluster's Talos or Kubernetes
+// CA.
 func (n *Nodes) Trust(ctx context.Context, ca secrets.CA) map[string]carotation.Trust {
 	names := n.Machines()
 	results := make([]carotation.Trust, len(names))
@@ -41,7 +42,7 @@ func (n *Nodes) Trust(ctx context.Context, ca secrets.CA) map[string]carotation.
 	return all
 }
 
-// trustOf needs the admin role, because the resources also hold the node's keys.
+// trustOf reads what one node trusts. It needs the admin role, because the resources also hold the node's keys.
 func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) carotation.Trust {
 	var trust carotation.Trust
 
@@ -59,8 +60,8 @@ func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) caro
 	return trust
 }
 
-// readTalosTrust may find other CAs than those in the node's config: a worker gets its certificate and its accepted CAs
-// from trustd on a control-plane node, and keeps the old ones until trustd responds.
+// readTalosTrust reads the Talos CAs that a node's API accepts, and the issuer of its certificate. They may differ from
+// its config: a worker gets both from trustd on a control-plane node, and keeps the old ones until trustd responds.
 // Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go, which runs in every mode.
 func (s *session) readTalosTrust(ctx context.Context, trust *carotation.Trust) error {
 	return read(ctx, s, secretsres.NewAPI(), func(r *secretsres.API) {

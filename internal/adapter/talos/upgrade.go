@@ -61,7 +61,8 @@ func (o Once) requireCurrent(s *session) error {
 	return s.requireCurrent(o.Checked)
 }
 
-// claim records the call. After ErrExpired, the call was not made, although it may be recorded.
+// claim checks that the boot is the same and the safety check current, and stores the write-ahead record. After
+// ErrExpired, the guarded call must not be made, although it may be recorded.
 func (o Once) claim(ctx context.Context, s *session) error {
 	if err := s.refresh(ctx); err != nil {
 		return err
@@ -92,7 +93,6 @@ func Permanent(err error) bool {
 	return errors.Is(err, ErrPrecondition) || errors.Is(err, ErrUnsupported)
 }
 
-// imageStore is the containerd instance for Talos' own images (installer, kubelet) or for those of pods.
 // systemStore and podStore are arguments of imageStore. A node keeps the images that Talos runs itself, such as the
 // installer and the kubelet, apart from those of pods.
 const (
@@ -140,7 +140,7 @@ func (n *Nodes) RemoveImage(ctx context.Context, machine, image string, system b
 	})
 }
 
-// pull returns the name under which the node stores the image.
+// pull pulls an image, and returns the name under which the node stores it.
 func (s *session) pull(ctx context.Context, image string, store *common.ContainerdInstance) (name string, err error) {
 	request := &machineapi.ImageServicePullRequest{Containerd: store, ImageRef: image}
 
@@ -230,7 +230,7 @@ func (s *session) install(ctx context.Context, name string) error {
 	}
 }
 
-// quoteIfSafe quotes nothing without the node's config, which shows what to mask.
+// quoteIfSafe returns the log's last error with secrets masked, or "" if the config that lists them cannot be read.
 func (s *session) quoteIfSafe(ctx context.Context, log string) string {
 	redact, err := s.redactor(ctx)
 	if err != nil {
@@ -323,8 +323,8 @@ func (s *session) legacyUpgrade(ctx context.Context, options RebootOptions) erro
 	return send(ctx, s, imageTimeout, s.conn.machine.Upgrade, request)
 }
 
-// Rollback reboots a node into its other image. Talos' call has no reboot mode, so for a power cycle, a Reboot call
-// takes its sequence over. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver and KexecPrepare.
+// Rollback reboots a node into its other image. Talos' Rollback has no reboot mode, so for a power cycle, a Reboot call
+// follows and takes over. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver and KexecPrepare.
 func (n *Nodes) Rollback(ctx context.Context, machine string, powerCycle bool, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := once.claim(ctx, s); err != nil {

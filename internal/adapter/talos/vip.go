@@ -30,7 +30,7 @@ func (c *Cluster) recordLeave() {
 	c.lastLeave = c.clock.Now()
 }
 
-// electionHasFormerMember reports whether a virtual IP could pass to a node that has left etcd, and then stay down.
+// electionHasFormerMember reports whether a node left etcd so recently that it could still win a virtual IP's election.
 func (c *Cluster) electionHasFormerMember() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

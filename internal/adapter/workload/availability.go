@@ -55,10 +55,10 @@ func (a Availability) restarted(pod *corev1.Pod) bool {
 	return serving(pod) && restartedAfterCrash(pod, a.Now)
 }
 
-// available reports whether a Pod serves, and is likely to continue.
+// available reports whether a Pod is serving and has not just crashed.
 func (a Availability) available(pod *corev1.Pod) bool { return serving(pod) && !a.restarted(pod) }
 
-// unwanted reports whether a workload is a static pod that the config lacks. The control plane's have their own checks.
+// unwanted reports whether a workload is a static pod that StaticPods lacks. Control-plane pods have separate checks.
 func (a Availability) unwanted(w nodeops.Workload) bool {
 	return w.Kind == nodeops.KindStaticPod && !slices.Contains(a.StaticPods, w.Namespace+"/"+w.Name)
 }
@@ -73,15 +73,15 @@ func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
 	var workloads []nodeops.Workload
 
 	for _, w := range slices.SortedFunc(maps.Keys(pods), func(a, b nodeops.Workload) int { return cmp.Compare(a.String(), b.String()) }) {
-		own := pods[w]
+		onNode := pods[w]
 
-		w.OnNode = count(own, func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, a.Now) })
+		w.OnNode = count(onNode, func(pod *corev1.Pod) bool { return serving(pod) && !flapping(pod, a.Now) })
 		if w.OnNode == 0 || a.unwanted(w) {
 			continue
 		}
 
 		if w.Kind == nodeops.KindPod {
-			w.Operator = operatorOf(own[0])
+			w.Operator = operatorOf(onNode[0])
 		}
 
 		found, err := readController(ctx, a.Client, w)
@@ -157,14 +157,16 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 	return outage, err
 }
 
-// updated reports whether a workload's controller has had its own reason to replace pods during the operation.
+// updated reports whether a workload was edited or already rolling out, which explains replaced pods without the
+// operation.
 func updated(w nodeops.Workload, found controller) bool {
 	edited := w.Generation != 0 && w.Generation != found.generation
 
 	return edited || w.Updating
 }
 
-// operatorOutage evaluates a Pod that has left the Node. It blames no operation, as the operator may want fewer pods.
+// operatorOutage checks if an operator has replaced a Pod that ended. It never sets Blamed: the operator may want
+// fewer.
 func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
 	found, err := readController(ctx, a.Client, w)
 	if err != nil || found.available >= w.Available {

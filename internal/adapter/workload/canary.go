@@ -49,7 +49,8 @@ const (
 
 func (r CanaryRun) jobName(role string) string { return r.Name + "-" + role }
 
-// CheckCanaryCanRun returns why waiting for a pod on a Node would be pointless.
+// CheckCanaryCanRun returns an error if no pod could start on a Node, because it is not ready or no scheduler is
+// elected.
 func CheckCanaryCanRun(ctx context.Context, c kubernetes.Interface, name string) error {
 	switch node, err := c.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); {
 	case err != nil:
@@ -97,14 +98,14 @@ func CanaryStorageClass(ctx context.Context, c kubernetes.Interface, node, speci
 	return class.Name, nil
 }
 
-// PeerNode selects a healthy, schedulable Node other than own for the canary's peer pod, or returns "". It takes the
-// first by name, so that every call agrees.
-func PeerNode(nodes []corev1.Node, own string) string {
+// PeerNode selects a healthy, schedulable Node other than testedNode for the canary's peer pod, or returns "". It takes
+// the first by name, so that every call agrees.
+func PeerNode(nodes []corev1.Node, testedNode string) string {
 	var peer string
 
 	for i := range nodes {
 		node := &nodes[i]
-		usable := node.Name != own && !node.Spec.Unschedulable && health.NodeProblem(node) == ""
+		usable := node.Name != testedNode && !node.Spec.Unschedulable && health.NodeProblem(node) == ""
 
 		if usable && (peer == "" || node.Name < peer) {
 			peer = node.Name
@@ -200,11 +201,11 @@ func (r CanaryRun) Observe(ctx context.Context) (nodeops.Canary, error) {
 		return nodeops.Canary{}, err
 	}
 
-	seen.Done = settled(pods[roleMain])
+	seen.Done = doneOrStuck(pods[roleMain])
 	seen.Checks = r.mainChecks(ctx, pods[roleMain])
 
 	if r.StorageClass != "" {
-		seen.Done = seen.Done && settled(pods[roleVolume])
+		seen.Done = seen.Done && doneOrStuck(pods[roleVolume])
 		seen.Checks = append(seen.Checks, checkOf(nodeops.CanaryVolume,
 			"a new pod cannot attach and write a volume of StorageClass "+r.StorageClass, r.failure(ctx, pods[roleVolume])))
 	}
@@ -220,7 +221,7 @@ func checkOf(name, what, why string) nodeops.CanaryCheck {
 	return nodeops.CanaryCheck{Name: name, Problem: what + ": " + why}
 }
 
-// unreleased describes a PersistentVolume that the run has left, or returns "". It is deleted only once detached.
+// unreleased describes a PersistentVolume of the run that still exists, which means it is not detached, or returns "".
 func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 	if r.StorageClass == "" {
 		return "", nil
@@ -240,7 +241,7 @@ func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// mainChecks takes the results from the termination message, which arrives even if the log is unreadable.
+// mainChecks returns the main pod's results. They come from its termination message, which works even if logs do not.
 func (r CanaryRun) mainChecks(ctx context.Context, pod *corev1.Pod) []nodeops.CanaryCheck {
 	placement := nodeops.CanaryCheck{Name: nodeops.CanaryPlacement}
 	start := checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(ctx, pod))
@@ -286,8 +287,8 @@ func containerState(pod *corev1.Pod) corev1.ContainerState {
 	return pod.Status.ContainerStatuses[0].State
 }
 
-// settled reports whether a Pod, which may be nil, has ended or cannot get its image.
-func settled(pod *corev1.Pod) bool { return pod != nil && (finished(pod) || lacksImage(pod)) }
+// doneOrStuck reports whether a Pod, which may be nil, has ended or cannot get its image.
+func doneOrStuck(pod *corev1.Pod) bool { return pod != nil && (finished(pod) || lacksImage(pod)) }
 
 func lacksImage(pod *corev1.Pod) bool {
 	waiting := containerState(pod).Waiting

@@ -43,7 +43,7 @@ var scriptChecks = []nodeops.CanaryCheck{
 	{Name: nodeops.CanaryPeer, Problem: "a new pod cannot exchange full-size packets with a pod on another node"},
 }
 
-// job meets the restricted Pod Security level. Its deadline and TTL remove it after a crash of the manager.
+// job wraps a pod in a Job that meets the restricted Pod Security level, and that expires if the manager crashes.
 func (r CanaryRun) job(role string, pod corev1.PodSpec) *batchv1.Job {
 	labels := map[string]string{controlplanev1.CanaryPodLabel: r.Name}
 
@@ -74,7 +74,8 @@ func (r CanaryRun) job(role string, pod corev1.PodSpec) *batchv1.Job {
 	}
 }
 
-// onNode leaves the placement to the scheduler, which nodeName would bypass.
+// onNode returns an affinity for the Node. Unlike nodeName, that does not bypass the scheduler, which is under test
+// too.
 func (r CanaryRun) onNode() *corev1.Affinity {
 	name := corev1.NodeSelectorRequirement{Key: metav1.ObjectNameField, Operator: corev1.NodeSelectorOpIn, Values: []string{r.Node}}
 
@@ -92,7 +93,7 @@ func (r CanaryRun) mainPod(peerIP string) corev1.PodSpec {
 	return corev1.PodSpec{Affinity: r.onNode(), Containers: []corev1.Container{{Command: []string{"sh", "-c", checkScript}, Env: env}}}
 }
 
-// peerPod serves the image's own binaries, which are large enough and need no writable directory.
+// peerPod serves /bin over HTTP: the image's binaries are large enough for the test, and need no writable directory.
 func (CanaryRun) peerPod(node string) corev1.PodSpec {
 	return corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Command: []string{"httpd", "-f", "-p", peerPort, "-h", "/bin"}}}}
 }

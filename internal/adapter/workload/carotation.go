@@ -29,7 +29,7 @@ const (
 	restartedAnnotation = "kubectl.kubernetes.io/restartedAt"
 )
 
-// SystemPods reads the CA that new pods in kube-system get, and the workloads there that Restart has an effect on.
+// SystemPods reads the CA that new pods in kube-system get, and the workloads there that Restart can roll out.
 func (a *APIServer) SystemPods(ctx context.Context) carotation.Pods {
 	published, publishedErr := a.client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, rootCAConfigMap, metav1.GetOptions{})
 	sets, setsErr := bounded.List(ctx, a.client.AppsV1().DaemonSets(metav1.NamespaceSystem).List, metav1.ListOptions{})

@@ -49,7 +49,7 @@ func operatorOf(pod *corev1.Pod) types.UID {
 	return ""
 }
 
-// operatedPods counts the ready pods of a workload's operator, whose own status has no standard form.
+// operatedPods counts the ready pods that share the workload's operator, whose status has no standard count to read.
 func operatedPods(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (ready int32, err error) {
 	if w.Operator == "" {
 		return 0, nil
@@ -100,7 +100,8 @@ func daemonSetController(d *appsv1.DaemonSet) controller {
 	}
 }
 
-// readController returns the zero value if the workload has no controller, or no longer exists.
+// readController reads a workload's controller, or returns the zero value if none exists. A bare Pod gets only
+// available.
 func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (found controller, err error) {
 	switch apps := c.AppsV1(); w.Kind {
 	case nodeops.KindPod:
@@ -141,7 +142,7 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 	return found, nil
 }
 
-// pods lists the controller's Pods that match a field selector, and that keep selects.
+// pods lists the controller's Pods that match the field selector and for which keep is true.
 func (c controller) pods(ctx context.Context, client kubernetes.Interface, namespace, fields string, keep func(*corev1.Pod) bool) ([]corev1.Pod, error) {
 	selector, err := metav1.LabelSelectorAsSelector(c.selector)
 	if err != nil {
@@ -158,5 +159,5 @@ func (c controller) pods(ctx context.Context, client kubernetes.Interface, names
 	return list.Items, nil
 }
 
-// updating reports whether the controller is replacing its pods by itself.
+// updating reports whether the controller is partway through an automatic rolling update.
 func (c controller) updating() bool { return c.rolls && c.updated > 0 && c.updated < c.desired }

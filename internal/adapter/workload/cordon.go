@@ -37,7 +37,7 @@ func Cordoned(node *corev1.Node) bool {
 	return node.Spec.Unschedulable && metav1.HasAnnotation(node.ObjectMeta, scaleDownDisabled)
 }
 
-// Cordon cordons a Node and keeps the cluster autoscaler from deleting it. The same patch records which of the two it changed.
+// Cordon cordons a Node and keeps the cluster autoscaler from deleting it. It records what it changed, for Uncordon.
 func Cordon(ctx context.Context, c client.Client, name string) error {
 	return patchNode(ctx, c, "cordon", name, func(node *corev1.Node, changes []string) []string {
 		if !node.Spec.Unschedulable {
@@ -89,6 +89,7 @@ func SetRebootPending(ctx context.Context, c client.Client, name string, pending
 	}))
 }
 
+// patchNode edits a Node with change, which gets the entries of its NodeChangesAnnotation and returns the new ones.
 func patchNode(ctx context.Context, c client.Client, verb, name string, change func(*corev1.Node, []string) []string) error {
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		before := &corev1.Node{}

@@ -146,7 +146,8 @@ func (d *Drain) Evict(ctx context.Context, pending Pending) error {
 	return nil
 }
 
-// helper leaves out DaemonSet pods and static pods, and the terminating pods of a node without a kubelet.
+// helper returns kubectl's drain helper, set to skip DaemonSet pods, static pods, and terminating pods on an unready
+// Node.
 func (d *Drain) helper(ctx context.Context) *drain.Helper {
 	helper := &drain.Helper{
 		Ctx: ctx, Client: d.Client, Out: io.Discard, ErrOut: io.Discard,

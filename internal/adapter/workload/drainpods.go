@@ -83,7 +83,7 @@ func (d *Drain) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment {
 	return wanted
 }
 
-// startedAfterCordon reports whether a pod tolerates the cordon or bypasses the scheduler.
+// startedAfterCordon reports whether a pod is newer than the cordon, so that it would return after an eviction.
 func (d *Drain) startedAfterCordon(pod *corev1.Pod) bool { return pod.CreationTimestamp.After(d.Since) }
 
 func (d *Drain) keeps(pod *corev1.Pod) bool {
@@ -98,7 +98,8 @@ func (d *Drain) keeps(pod *corev1.Pod) bool {
 	})
 }
 
-// servesVolumes reports whether a pod belongs to the second drain.
+// servesVolumes reports whether a pod is a Longhorn pod that volumes need to detach, which only the storage drain
+// evicts.
 func (d *Drain) servesVolumes(pod *corev1.Pod) bool {
 	return pod.Namespace == d.StorageNamespace && !isShareManager(pod)
 }

@@ -86,7 +86,7 @@ func parseDrainRule(spec *clusterv1.MachineDrainRuleSpec) (machines selectorPair
 	return machines, rule, nil
 }
 
-// treatmentOf applies the pod's drain label, then the rules. namespace holds the labels of the pod's Namespace.
+// treatmentOf returns how to drain a pod, by its drain label or else the first matching rule. namespace holds labels.
 func (r DrainRules) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment {
 	switch strings.ToLower(pod.Labels[clusterv1.PodDrainLabel]) {
 	case "skip":

@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// pendingVolumes waits for the volumes that no remaining pod uses.
+// pendingVolumes reports the volumes that are still attached to the Node although no remaining pod uses them.
 func (d *Drain) pendingVolumes(ctx context.Context) (Pending, error) {
 	attachments, err := d.attachments(ctx)
 	if err != nil {

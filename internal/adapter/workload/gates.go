@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// CheckGates returns the first gate that is closed. A gate whose objects cannot be read is closed.
+// CheckGates returns a Blocker for the first closed gate, or the zero value. A gate with unreadable objects is closed.
 func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev1.Gate) nodeops.Blocker {
 	for _, gate := range gates {
 		blocker, err := checkGate(ctx, reader, gate)
@@ -32,7 +32,8 @@ func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev
 	return nodeops.Blocker{}
 }
 
-// checkGate evaluates a gate on its objects, one page at a time: its expression may use any field, so none is trimmed.
+// checkGate evaluates a gate on its objects page by page. It cannot use bounded.List, which drops fields a gate may
+// use.
 func checkGate(ctx context.Context, reader client.Reader, gate controlplanev1.Gate) (nodeops.Blocker, error) {
 	ref := gate.Object
 
@@ -54,7 +55,7 @@ func checkGate(ctx context.Context, reader client.Reader, gate controlplanev1.Ga
 
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind+"List"))
-	blocker := schedule.CheckGate(gate, nil)
+	blocker := schedule.CheckGate(gate, nil) // the result if no object matches
 
 	for page, err := range bounded.Pages(ctx, bounded.From(reader, list, ref.Namespace), metav1.ListOptions{LabelSelector: selector.String()}) {
 		if err != nil {

@@ -105,19 +105,20 @@ func FetchHolding(ctx context.Context, management client.Reader, clients Clients
 	return c, held, err
 }
 
-// Claim records a Cluster as the holder, and refuses the copies of it that have asked to become the holder. name is the
-// holder's name; if it is empty, a later call fills it in.
+// Claim makes a Cluster the holder in the workload cluster's record, and rejects the pending claims of its copies, such
+// as restored backups. name describes the holder to users; if it is empty, a later call fills it in.
 func (h *Holding) Claim(ctx context.Context, c client.Writer, cluster *clusterv1.Cluster, name string) error {
 	self := holder.ManagerOf(cluster, name)
-	isHolder := h.ID == self.ID
+	alreadyHolder := h.ID == self.ID
+	// A Cluster that is being deleted marks the record as released, so that another manager may take over.
 	deleting := !cluster.DeletionTimestamp.IsZero()
 
-	if isHolder && h.Released == deleting && h.Name != "" && !h.Paused && len(h.Claimants) == 0 {
-		return nil
+	if alreadyHolder && h.Released == deleting && h.Name != "" && !h.Paused && len(h.Claimants) == 0 {
+		return nil // The record already has every value that is set below.
 	}
 
-	// The state of an earlier holder is out of date from now on.
-	if !isHolder {
+	// Drop the state that an earlier holder's up command stored, which this holder will not keep current.
+	if !alreadyHolder {
 		h.State = nil
 	}
 
@@ -129,8 +130,8 @@ func (h *Holding) Claim(ctx context.Context, c client.Writer, cluster *clusterv1
 	return h.Write(ctx, c)
 }
 
-// HeldElsewhere reports whether the record names another holder. A reconciler calls it before it changes a node,
-// because the pause follows only with the next periodic check.
+// HeldElsewhere reports whether another manager holds the cluster, and records a takeover by the user. Reconcilers call
+// it before they change a node, because the Cluster is paused only at the next periodic check.
 func HeldElsewhere(ctx context.Context, management client.Reader, clients Clients, cluster *clusterv1.Cluster) bool {
 	c, record, err := FetchHolding(ctx, management, clients, cluster)
 	if err != nil {

@@ -47,7 +47,7 @@ func HookTemplate(ctx context.Context, c kubernetes.Interface, ref controlplanev
 	}
 }
 
-// Start creates the Job unless it exists. The CronJob does not own it, because its history limits would delete the result.
+// Start creates the Job unless it exists. The CronJob is not made its owner, whose history limits would delete the Job.
 func (h HookJob) Start(ctx context.Context, node string, kind nodeops.Kind) error {
 	template, err := HookTemplate(ctx, h.Client, h.Template)
 	if err != nil {
@@ -76,10 +76,11 @@ func (h HookJob) Start(ctx context.Context, node string, kind nodeops.Kind) erro
 	return nil
 }
 
-// setVariables puts the variables first, so that the template's own can refer to them.
+// setVariables prepends variables to each container's env, so that the rest can refer to them, replacing any of that
+// name.
 func setVariables(containers []corev1.Container, variables []corev1.EnvVar) {
-	replaced := func(own corev1.EnvVar) bool {
-		return slices.ContainsFunc(variables, func(variable corev1.EnvVar) bool { return variable.Name == own.Name })
+	replaced := func(existing corev1.EnvVar) bool {
+		return slices.ContainsFunc(variables, func(variable corev1.EnvVar) bool { return variable.Name == existing.Name })
 	}
 
 	for i := range containers {

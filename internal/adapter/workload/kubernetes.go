@@ -73,7 +73,8 @@ func RemovedAPIsAt(ctx context.Context, config *rest.Config, removes func(minor 
 	return RemovedAPIs(ctx, clientset, removes)
 }
 
-// RemovedAPIs returns the APIs requested since the API server started that the selected minor versions remove.
+// RemovedAPIs lists the APIs that clients have used since the API server started, and whose removal release removes
+// selects.
 func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor uint64) bool) ([]string, error) {
 	const family = "apiserver_requested_deprecated_apis"
 
@@ -107,7 +108,7 @@ func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor
 	return slices.Compact(apis), nil
 }
 
-// readMetric returns the samples of one family. All metrics of a large cluster exceed the limit of a response.
+// readMetric returns the lines of one metric family. It streams /metrics, which can exceed bounded.MaxResponse.
 func readMetric(ctx context.Context, c kubernetes.Interface, family string) ([]byte, error) {
 	body, err := c.Discovery().RESTClient().Get().AbsPath("/metrics").Stream(bounded.Streamed(ctx))
 	if err != nil {

@@ -81,7 +81,7 @@ func inApplyOrder(objects []map[string]any) []*unstructured.Unstructured {
 		return &unstructured.Unstructured{Object: fields}
 	})
 
-	rank := func(object *unstructured.Unstructured) int {
+	rank := func(object *unstructured.Unstructured) int { // Other kinds rank after firstKinds.
 		return slices.Index(append(slices.Clone(firstKinds), object.GetKind()), object.GetKind())
 	}
 	slices.SortStableFunc(ordered, func(a, b *unstructured.Unstructured) int { return cmp.Compare(rank(a), rank(b)) })
@@ -91,7 +91,7 @@ func inApplyOrder(objects []map[string]any) []*unstructured.Unstructured {
 
 // applyExtra applies an object of the extra manifests. If another tool manages it, it only returns that tool's name.
 func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstructured) (string, error) {
-	if err := settleNamespace(c, object); err != nil {
+	if err := normalizeNamespace(c, object); err != nil {
 		return "", err
 	}
 
@@ -114,8 +114,8 @@ func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstr
 	return "", applyAsTalos(ctx, c, object, existing)
 }
 
-// settleNamespace sets the namespace that Talos creates the object in.
-func settleNamespace(c client.Client, object *unstructured.Unstructured) error {
+// normalizeNamespace sets the namespace as Talos does: "default" if it is omitted, and none for a cluster-scoped kind.
+func normalizeNamespace(c client.Client, object *unstructured.Unstructured) error {
 	namespaced, err := c.IsObjectNamespaced(object)
 
 	if namespaced {
@@ -127,7 +127,7 @@ func settleNamespace(c client.Client, object *unstructured.Unstructured) error {
 	return err
 }
 
-// readExisting returns an empty object if there is none.
+// readExisting reads the cluster's version of an object, or returns an empty object if it does not exist.
 func readExisting(ctx context.Context, c client.Client, object *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	existing := &unstructured.Unstructured{}
 	existing.SetGroupVersionKind(object.GroupVersionKind())
@@ -135,7 +135,7 @@ func readExisting(ctx context.Context, c client.Client, object *unstructured.Uns
 	return existing, client.IgnoreNotFound(c.Get(ctx, client.ObjectKeyFromObject(object), existing))
 }
 
-// applyAsTalos keeps the annotation by which talosctl recognizes its objects.
+// applyAsTalos applies an object as Talos' field manager, keeping the annotation by which talosctl recognizes it.
 func applyAsTalos(ctx context.Context, c client.Client, object, existing *unstructured.Unstructured) error {
 	if value, ok := existing.GetAnnotations()[inventoryAnnotation]; ok {
 		metadata := metav1.ObjectMeta{Annotations: object.GetAnnotations()}
@@ -194,7 +194,7 @@ func SameObject(a, b nodeops.ObjectRef) bool {
 // deletes only what Talos' field manager has written, and no other tool has taken over.
 func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef) (deleted []string, _ error) {
 	for _, ref := range slices.Backward(former) {
-		object, err := readOutside(ctx, c, ref, current)
+		object, err := readUnlessListed(ctx, c, ref, current)
 		if err != nil {
 			return deleted, err
 		}
@@ -213,10 +213,10 @@ func PruneManifests(ctx context.Context, c client.Client, former, current []node
 	return deleted, nil
 }
 
-// readOutside reads an object from the cluster. It returns nil if the object is among others, or does not exist.
-func readOutside(ctx context.Context, c client.Client, ref nodeops.ObjectRef, others []nodeops.ObjectRef) (*unstructured.Unstructured, error) {
+// readUnlessListed reads an object from the cluster. It returns nil if the object is among others, or does not exist.
+func readUnlessListed(ctx context.Context, c client.Client, ref nodeops.ObjectRef, others []nodeops.ObjectRef) (*unstructured.Unstructured, error) {
 	object := objectOf(ref)
-	err := settleNamespace(c, object)
+	err := normalizeNamespace(c, object)
 
 	// A manifest may name the same object by another API version, or with a namespace that does not count.
 	listed := slices.ContainsFunc(others, func(other nodeops.ObjectRef) bool {
@@ -270,7 +270,7 @@ func objectOf(ref nodeops.ObjectRef) *unstructured.Unstructured {
 	return object
 }
 
-// withoutContent keeps only field names, because the API server quotes values, and a manifest may come from a Secret.
+// withoutContent replaces an API error with one that names only fields, because a manifest's values may be secret.
 func withoutContent(err error) error {
 	if meta.IsNoMatchError(err) {
 		return errors.New("the cluster does not serve its kind and API version")

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// InManifests returns the workloads among some objects. One that was created after began, when the change began, is
-// New: Talos creates missing objects before Ichor applies them.
+// InManifests returns the workloads among the objects. One is New if it has no available pod or was created after
+// began, the start of the change: Talos creates missing objects before Ichor applies them.
 func (a Availability) InManifests(ctx context.Context, objects []map[string]any, began time.Time) ([]nodeops.Workload, error) {
 	var workloads []nodeops.Workload
 
@@ -66,7 +66,7 @@ func (c controller) rolloutStatus(kind string) (*status.Result, error) {
 // enoughUpdatedPods is how many updated pods must be available before the rest of a long rollout is left to Kubernetes.
 const enoughUpdatedPods = 4
 
-// updateOutage evaluates a workload whose pods the manifests may have replaced. It may lack as many pods as it did before.
+// updateOutage checks the rollout of a workload that the manifests changed. It may lack as many pods as it did before.
 func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, found controller) (nodeops.Outage, error) {
 	if found.generation == w.Generation && !w.New {
 		return nodeops.Outage{}, nil

@@ -145,9 +145,9 @@ func (a *APIServer) Reaches(ctx context.Context, pod PodTarget) bool {
 	result := a.client.CoreV1().RESTClient().Get().Namespace(pod.Namespace).Resource("pods").Name(pod.scheme + ":" + pod.Name + ":" + pod.port).
 		SubResource("proxy").Suffix(pod.path).MaxRetries(0).Do(ctx)
 
-	// The API server's own errors are Status objects, unlike those of the pod.
+	// An error that is not a Status object, or a refused connection, came from the pod and not from the API server.
 	err := result.Error()
-	own, isStatus := errors.AsType[*apierrors.StatusError](err)
+	statusErr, isStatus := errors.AsType[*apierrors.StatusError](err)
 
-	return err == nil || apierrors.IsUnexpectedServerError(err) || (isStatus && strings.Contains(own.Error(), "connection refused"))
+	return err == nil || apierrors.IsUnexpectedServerError(err) || (isStatus && strings.Contains(statusErr.Error(), "connection refused"))
 }

@@ -40,7 +40,7 @@ func FindOverwritten(ctx context.Context, c client.Client, objects []map[string]
 	for _, fields := range objects {
 		object := &unstructured.Unstructured{Object: fields}
 
-		existing, err := readOutside(ctx, c, refOf(object), previous)
+		existing, err := readUnlessListed(ctx, c, refOf(object), previous)
 		if err != nil {
 			return nil, err
 		}
@@ -82,13 +82,13 @@ func undoOf(existing, applied *unstructured.Unstructured) map[string]any {
 	}
 
 	if before["data"] == nil && after["data"] != nil {
-		before["data"] = map[string]any{}
+		before["data"] = map[string]any{} // Undo only the applied keys, not the whole map.
 	}
 
 	return previousValues(before, after, writtenByTalos(existing))
 }
 
-// contentOf returns the fields of an object that a manifest sets.
+// contentOf returns an object without its status, and with only the labels and annotations of its metadata.
 func contentOf(object *unstructured.Unstructured) map[string]any {
 	content := maps.Clone(object.Object)
 	metadata, _ := content["metadata"].(map[string]any)

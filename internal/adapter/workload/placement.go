@@ -40,23 +40,23 @@ func evicts(node corev1.Node, pod *corev1.PodSpec) bool {
 }
 
 // Stranded names the workloads on the Node that could run on no Node once all pending label and taint changes are made.
-// It also names storage drivers that would leave this Node, because their pods elsewhere cannot serve its volumes. own
-// is this Node's change. all returns the change of each Node, and is called only if a workload has to leave.
+// It also names storage drivers that would leave this Node, because their pods elsewhere cannot serve its volumes.
+// change is for this Node. allChanges returns those of all Nodes, and is called only if a workload has to leave.
 func (a Availability) Stranded(
-	ctx context.Context, own configchange.PlacementChange, all func() (map[string]configchange.PlacementChange, error),
+	ctx context.Context, change configchange.PlacementChange, allChanges func() (map[string]configchange.PlacementChange, error),
 ) ([]string, error) {
 	node, err := a.Client.CoreV1().Nodes().Get(ctx, a.Node, metav1.GetOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
 	}
 
-	displaced, err := a.displaced(ctx, node, own.Apply(node))
+	displaced, err := a.displaced(ctx, node, change.Apply(node))
 	if err != nil || len(displaced) == 0 {
 		return nil, err
 	}
 
 	// The Nodes are read after the pending changes, so a change that completes in between is seen on its Node.
-	pending, err := all()
+	pending, err := allChanges()
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (a Availability) Stranded(
 	var stranded []string
 
 	for w, pod := range displaced {
-		if w.Kind == nodeops.KindDaemonSet && providesVolumes(pod) && evicts(*own.Apply(node), pod) {
+		if w.Kind == nodeops.KindDaemonSet && providesVolumes(pod) && evicts(*change.Apply(node), pod) {
 			stranded = append(stranded, w.String()+" (for the volumes of Node "+a.Node+")")
 		} else if !slices.ContainsFunc(nodes.Items, func(node corev1.Node) bool { return mayRunOn(pod, pending[node.Name].Apply(&node)) }) {
 			stranded = append(stranded, w.String())
@@ -81,7 +81,7 @@ func (a Availability) Stranded(
 	return stranded, nil
 }
 
-// displaced returns the workloads that the Node admits only until the change, with the spec of their next pod.
+// displaced returns the workloads that may run on node but not on changed, each with the spec of its next pod.
 func (a Availability) displaced(ctx context.Context, node, changed *corev1.Node) (map[nodeops.Workload]*corev1.PodSpec, error) {
 	pods, err := a.podsOnNode(ctx)
 	if err != nil {
@@ -90,13 +90,13 @@ func (a Availability) displaced(ctx context.Context, node, changed *corev1.Node)
 
 	displaced := map[nodeops.Workload]*corev1.PodSpec{}
 
-	for w, own := range pods {
-		i := slices.IndexFunc(own, func(pod *corev1.Pod) bool { return operatorOf(pod) != "" && !finished(pod) })
+	for w, onNode := range pods {
+		i := slices.IndexFunc(onNode, func(pod *corev1.Pod) bool { return operatorOf(pod) != "" && !finished(pod) })
 		if i < 0 || w.Kind == nodeops.KindStaticPod {
 			continue
 		}
 
-		spec := &own[i].Spec
+		spec := &onNode[i].Spec
 
 		// The controller of a DaemonSet replaces the node affinity of its pods.
 		if w.Kind == nodeops.KindDaemonSet {

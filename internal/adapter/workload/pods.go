@@ -39,14 +39,13 @@ func podCondition(pod *corev1.Pod, kind corev1.PodConditionType) corev1.PodCondi
 	return corev1.PodCondition{}
 }
 
-// serving reports whether a Pod is ready, and is to stay.
+// serving reports whether a Pod is ready, and has neither finished nor been deleted.
 func serving(pod *corev1.Pod) bool {
 	return podCondition(pod, corev1.PodReady).Status == corev1.ConditionTrue && !finished(pod) && pod.DeletionTimestamp == nil
 }
 
-// shouldRun reports whether a Pod is expected to be running: it is not deleted, and has not ended or will not end by
-// itself. A Pod that the kubelet has ended, as by eviction, should run. Only such a Pod has a status reason other than
-// DeadlineExceeded.
+// shouldRun reports whether a Pod that is not deleted is meant to keep running: it restarts always and has not
+// finished, or the kubelet ended it, as by eviction. Only the kubelet sets a status reason other than DeadlineExceeded.
 func shouldRun(pod *corev1.Pod) bool {
 	runsToCompletion := pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 	endedByKubelet := pod.Status.Reason != "" && pod.Status.Reason != "DeadlineExceeded"

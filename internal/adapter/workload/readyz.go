@@ -49,8 +49,8 @@ func Readyz(ctx context.Context, management client.Reader, cluster client.Object
 	return readyz(ctx, transport, "https://"+hostPort)
 }
 
-// Endpoint queries /readyz at the server of the cluster's kubeconfig. It returns why that failed, or "". It leaves an
-// unusable kubeconfig to the CertificatesAvailable condition.
+// Endpoint queries /readyz at the control-plane endpoint, and returns why that failed, or "". It also returns "" for an
+// unusable kubeconfig, which the CertificatesAvailable condition reports.
 func Endpoint(ctx context.Context, management client.Reader, cluster client.ObjectKey) string {
 	ctx, cancel := context.WithTimeout(ctx, readyzTimeout)
 	defer cancel()
@@ -112,7 +112,8 @@ func getReadyz(ctx context.Context, send func(*http.Request) (*http.Response, er
 	return "", nil
 }
 
-// unpooledTransport uses a new connection for each request, because a firewall keeps established ones. The proxy may be nil.
+// unpooledTransport opens a connection per request, because a firewall change spares established ones. proxy may be
+// nil.
 func unpooledTransport(config *rest.Config, proxy func(*http.Request) (*url.URL, error)) (http.RoundTripper, error) {
 	tlsConfig, err := rest.TLSConfigFor(config)
 	if err != nil {

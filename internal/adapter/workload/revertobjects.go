@@ -59,7 +59,7 @@ func RevertObjects(ctx context.Context, c client.Client, change UndoneChange) (_
 	var overwritten []Overwritten
 
 	for _, ref := range change.Objects {
-		object, readErr := readOutside(ctx, c, ref, change.Current)
+		object, readErr := readUnlessListed(ctx, c, ref, change.Current)
 		if err = cmp.Or(err, readErr); object == nil || takenOverBy(object, objectOf(ref)) != "" {
 			continue
 		}
@@ -122,7 +122,7 @@ func (w *reverter) remove(ctx context.Context, kinds []string, isNeeded func(con
 	return first
 }
 
-// policyNeeded is true in a new namespace, where a policy protects what stays and can harm nothing older.
+// policyNeeded reports whether the change also created the policy's Namespace, so that it can harm nothing older.
 func (w *reverter) policyNeeded(_ context.Context, policy *unstructured.Unstructured) (bool, error) {
 	return slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
 		return other.GetKind() == "Namespace" && other.GetName() == policy.GetNamespace()
@@ -165,8 +165,8 @@ func (w *reverter) servesWebhook(ctx context.Context, namespace string, podLabel
 	services := &corev1.ServiceList{}
 	err := w.client.List(ctx, services, client.InNamespace(namespace))
 
-	own := slices.DeleteFunc(services.Items, func(s corev1.Service) bool { return !labels.SelectorFromSet(s.Spec.Selector).Matches(podLabels) })
-	if err != nil || len(own) == 0 {
+	ofPods := slices.DeleteFunc(services.Items, func(s corev1.Service) bool { return !labels.SelectorFromSet(s.Spec.Selector).Matches(podLabels) })
+	if err != nil || len(ofPods) == 0 {
 		return false, err
 	}
 
@@ -189,6 +189,6 @@ func (w *reverter) servesWebhook(ctx context.Context, namespace string, podLabel
 	}
 
 	return slices.ContainsFunc(called, func(ref *admissionv1.ServiceReference) bool {
-		return ref != nil && ref.Namespace == namespace && slices.ContainsFunc(own, func(s corev1.Service) bool { return s.Name == ref.Name })
+		return ref != nil && ref.Namespace == namespace && slices.ContainsFunc(ofPods, func(s corev1.Service) bool { return s.Name == ref.Name })
 	}), err
 }

@@ -24,7 +24,7 @@ type Storage struct {
 	Cluster    client.ObjectKey
 }
 
-// Cached returns the state to wait on and to report. Longhorn is expected in the namespace.
+// Cached returns Longhorn's state from the cache, which suits waiting and reporting. namespace is where to look first.
 func (s Storage) Cached(ctx context.Context, namespace string) *longhorn.State {
 	clusters, hasCache := s.Clients.(Clusters)
 	if !hasCache {
@@ -92,7 +92,7 @@ func (s Storage) Nodes(ctx context.Context) ([]corev1.Node, error) {
 	return list.Items, err
 }
 
-// source prefers the ClusterCache's connection, as Connect does.
+// source returns a connection for reading Longhorn, from the ClusterCache if possible and else from the kubeconfig.
 func (s Storage) source(ctx context.Context) (source longhornapi.Source, err error) {
 	if source.Reader, err = Connect(ctx, s.Management, s.Clients, s.Cluster); err != nil {
 		return source, err

@@ -9,8 +9,8 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 )
 
-// plainestClass returns the class that Longhorn installs, or else the one with the fewest parameters. Those may select
-// disks or nodes, or need a Secret.
+// plainestClass returns the class that Longhorn installs, or else the one with the fewest parameters, because
+// parameters may restrict disks or nodes, or need a Secret.
 func plainestClass(classes []storagev1.StorageClass) storagev1.StorageClass {
 	if i := slices.IndexFunc(classes, func(class storagev1.StorageClass) bool { return class.Name == "longhorn" }); i >= 0 {
 		return classes[i]

@@ -73,7 +73,7 @@ func systemControllers(ctx context.Context, c kubernetes.Interface) (map[string]
 	}
 
 	for i := range deployments.Items {
-		// Further replicas may need more nodes than the cluster has.
+		// Require only one replica, because further ones may need more nodes than the cluster has.
 		found := deploymentController(&deployments.Items[i])
 		found.desired = min(found.desired, 1)
 		controllers[nodeops.KindDeployment+" "+deployments.Items[i].Name] = found

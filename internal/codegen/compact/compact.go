@@ -38,7 +38,7 @@ func compact(schema *apiextensionsv1.JSONSchemaProps, path string, originals map
 	}
 
 	bounded := schema.Minimum != nil && schema.Maximum != nil
-	if schema.Format == "int64" || (schema.Format == "int32" && bounded) {
+	if schema.Format == "int64" || (schema.Format == "int32" && bounded) { // These formats validate nothing more.
 		schema.Format = ""
 	}
 
@@ -56,7 +56,7 @@ func compact(schema *apiextensionsv1.JSONSchemaProps, path string, originals map
 	}
 }
 
-// keptDescription returns what stays of a description: all for Ichor's own and rejected fields, a sentence for a kind.
+// keptDescription shortens a description: to one sentence for a kind, and to "" for Talos' and Kubernetes' fields.
 func keptDescription(path, description string) string {
 	field, inDocument := strings.CutPrefix(path, documents+".")
 

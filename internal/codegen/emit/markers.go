@@ -69,17 +69,17 @@ func fieldMarkers(f *model.Field) []string {
 	return out
 }
 
-// sourceMarkers makes a string and its reference mutually exclusive. A CEL rule against duplicate names between a map
-// or list and its sources would be too expensive, so conversion to a Talos document checks that.
+// sourceMarkers returns CEL rules that forbid setting both a string and its reference. The same rule for the names in a
+// map or list would be too expensive, so the conversion to a Talos document checks those.
 func sourceMarkers(s *model.Struct) []string {
-	plain := map[string]bool{}
+	isLiteral := map[string]bool{}
 
 	var out []string
 
 	for _, f := range s.Fields {
-		plain[f.JSON] = f.Refusal == "" && f.Resolves == ""
+		isLiteral[f.JSON] = f.Refusal == "" && f.Resolves == ""
 
-		if f.Type.Shape == model.ValueSource && plain[f.Resolves] {
+		if f.Type.Shape == model.ValueSource && isLiteral[f.Resolves] {
 			out = append(out, fmt.Sprintf("%sXValidation:rule=%q,message=%q", validation,
 				fmt.Sprintf("!has(self.%s)||!has(self.%s)", f.Resolves, f.JSON), fmt.Sprintf("set one of %s and %s", f.Resolves, f.JSON)))
 		}
@@ -126,7 +126,7 @@ func secretRule(rule, message string) string {
 	return fmt.Sprintf("%sXValidation:rule=%q,message=%q,reason=%q", validation, rule, message, "FieldValueForbidden")
 }
 
-// enum quotes the values, so that kubebuilder parses each as a string.
+// enum returns the argument of an Enum marker. The values are quoted, so that kubebuilder parses each as a string.
 func enum(values []string) string {
 	return strings.Join(xslices.Map(values, strconv.Quote), ";")
 }

@@ -64,7 +64,7 @@ func Compare(releases []*Release, changes []FormChange) (*Table, error) {
 			return nil, fmt.Errorf("release %s does not follow %s: a minor between them is missing", next.Version, before.Version)
 		}
 
-		c.step(before, next)
+		c.compareReleases(before, next)
 	}
 
 	for i, row := range changes {
@@ -103,7 +103,7 @@ func (c *comparison) fail(format string, args ...any) {
 	c.errs = append(c.errs, fmt.Errorf(format, args...))
 }
 
-func (c *comparison) step(before, next *Release) {
+func (c *comparison) compareReleases(before, next *Release) {
 	for _, kind := range slices.Sorted(maps.Keys(before.Documents)) {
 		if next.Documents[kind] == nil {
 			c.fail("kind %s: %s has it, but %s does not; decide what replaces it on nodes of the newer minor", kind, before.Version, next.Version)
@@ -118,11 +118,11 @@ func (c *comparison) step(before, next *Release) {
 			continue
 		}
 
-		c.document(kind, old, next.Documents[kind], before, next)
+		c.compareDocuments(kind, old, next.Documents[kind], before, next)
 	}
 }
 
-func (c *comparison) document(kind string, old, now Document, before, next *Release) {
+func (c *comparison) compareDocuments(kind string, old, now Document, before, next *Release) {
 	for _, pointer := range slices.Sorted(maps.Keys(old)) {
 		if _, kept := now[pointer]; !kept {
 			c.fail("%s, field %s: %s has it, but %s does not; decide what replaces it on nodes of the newer minor", kind, pointer, before.Version, next.Version)
@@ -142,14 +142,14 @@ func (c *comparison) document(kind string, old, now Document, before, next *Rele
 				set(c.table.FirstFields, kind, pointer, next.Minor)
 			}
 		case was.Form != field.Form:
-			c.changed(kind, pointer, was.Form, field.Form, next)
+			c.applyFormChange(kind, pointer, was.Form, field.Form, next)
 		default:
-			c.values(kind, pointer, was.Values, field.Values, next.Minor)
+			c.recordNewValues(kind, pointer, was.Values, field.Values, next.Minor)
 		}
 	}
 }
 
-func (c *comparison) changed(kind, pointer, from, to string, next *Release) {
+func (c *comparison) applyFormChange(kind, pointer, from, to string, next *Release) {
 	i := slices.IndexFunc(c.changes, func(row FormChange) bool { return row.From == from && row.To == to })
 	if i < 0 {
 		c.fail("%s, field %s: %s reads %s, but the previous minor read %s; add a FormChange row", kind, pointer, next.Version, to, from)
@@ -163,8 +163,8 @@ func (c *comparison) changed(kind, pointer, from, to string, next *Release) {
 	}
 }
 
-func (c *comparison) values(kind, pointer string, old, now []string, minor int) {
-	if len(old) == 0 {
+func (c *comparison) recordNewValues(kind, pointer string, old, now []string, minor int) {
+	if len(old) == 0 { // not an enum
 		return
 	}
 

@@ -81,7 +81,7 @@ func (r *Release) read(dir string) error {
 			return err
 		}
 
-		return r.registered(s, p)
+		return r.addRegisteredDocuments(s, p)
 	})
 
 	if err == nil && len(r.Documents) == 0 {
@@ -91,13 +91,13 @@ func (r *Release) read(dir string) error {
 	return err
 }
 
-func (r *Release) registered(s *source, p *pkg) error {
+func (r *Release) addRegisteredDocuments(s *source, p *pkg) error {
 	var errs []error
 
 	for _, file := range p.files {
 		ast.Inspect(file, func(node ast.Node) bool {
 			call, ok := node.(*ast.CallExpr)
-			if !ok || !s.registers(file, call) {
+			if !ok || !s.isRegisterCall(file, call) {
 				return true
 			}
 
@@ -136,7 +136,7 @@ func (r *Release) addDocument(s *source, p *pkg, call *ast.CallExpr) error {
 	return err
 }
 
-func (s *source) registers(file *ast.File, call *ast.CallExpr) bool {
+func (s *source) isRegisterCall(file *ast.File, call *ast.CallExpr) bool {
 	fun, ok := call.Fun.(*ast.SelectorExpr)
 	if !ok || fun.Sel.Name != registerName {
 		return false

@@ -75,7 +75,7 @@ func (s *source) load(importPath string) (*pkg, error) {
 		}
 
 		p.files = append(p.files, file)
-		p.declarations(file)
+		p.addDeclarations(file)
 	}
 
 	s.packages[importPath] = p
@@ -83,7 +83,7 @@ func (s *source) load(importPath string) (*pkg, error) {
 	return p, nil
 }
 
-func (p *pkg) declarations(file *ast.File) {
+func (p *pkg) addDeclarations(file *ast.File) {
 	for _, decl := range file.Decls {
 		switch d := decl.(type) {
 		case *ast.FuncDecl:

@@ -90,14 +90,14 @@ func (w *walker) walk(p place, expr ast.Expr) error {
 			return fmt.Errorf("%s: %s: no import has this name", p.pointer, name.Name)
 		}
 
-		within, own := strings.CutPrefix(imported, w.source.module+"/")
-		if !own {
+		relativePath, inModule := strings.CutPrefix(imported, w.source.module+"/")
+		if !inModule {
 			w.leaf(p, imported+"."+e.Sel.Name, nil)
 
 			return nil
 		}
 
-		pkg, err := w.source.load(within)
+		pkg, err := w.source.load(relativePath)
 		if err != nil {
 			return err
 		}
@@ -122,7 +122,7 @@ func (w *walker) walk(p place, expr ast.Expr) error {
 	return fmt.Errorf("%s: unsupported type expression (%T)", p.pointer, expr)
 }
 
-// named follows a type of the module.
+// named records the field at p, whose type is declared in the module. A type that decodes itself is a leaf.
 func (w *walker) named(p place, pkg *pkg, name string) error {
 	d, ok := pkg.types[name]
 	if !ok {
@@ -135,9 +135,9 @@ func (w *walker) named(p place, pkg *pkg, name string) error {
 
 	p.field.Type = pkg.path + "." + name
 
-	if reads := readsItself(pkg.methods[name]); len(reads) > 0 {
+	if unmarshalers := unmarshalMethods(pkg.methods[name]); len(unmarshalers) > 0 {
 		p.field.Values = pkg.values[name]
-		w.leaf(p, p.field.Type, reads)
+		w.leaf(p, p.field.Type, unmarshalers)
 
 		return nil
 	}
@@ -223,12 +223,12 @@ func (w *walker) inlined(p place, expr ast.Expr) error {
 	return nil
 }
 
-func (w *walker) leaf(p place, name string, reads []string) {
+func (w *walker) leaf(p place, name string, decodedBy []string) {
 	p.field.Type = name
 
 	form := name
-	if len(reads) > 0 {
-		form += " (" + strings.Join(reads, ", ") + ")"
+	if len(decodedBy) > 0 {
+		form += " (" + strings.Join(decodedBy, ", ") + ")"
 	}
 
 	w.add(p, form)
@@ -242,7 +242,7 @@ func (w *walker) add(p place, form string) {
 // readers are the methods that customize decoding.
 var readers = []string{"UnmarshalJSON", "UnmarshalText", "UnmarshalYAML"}
 
-func readsItself(methods map[string]bool) []string {
+func unmarshalMethods(methods map[string]bool) []string {
 	return xslices.Filter(readers, func(name string) bool { return methods[name] })
 }
 

@@ -165,7 +165,7 @@ func (b *builder) requireName(doc *Document) {
 	b.fail("kind %s: documents are keyed by name, but %s has no string field that is called name", doc.TalosKind, doc.Struct.Source)
 }
 
-// structType returns a struct's mirror, creating it if needed. An empty name defaults to <Package><Type>.
+// structType returns the generated type that mirrors a struct, building it once. name defaults to <Package><Type>.
 func (b *builder) structType(named *types.Named, st *types.Struct, name, at string) *Struct {
 	source := b.rows.shortType(named)
 

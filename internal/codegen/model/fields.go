@@ -35,7 +35,7 @@ func (b *builder) fields(owner *types.Named, st *types.Struct, at string) []*Fie
 		case !tagged || name == "":
 			b.fail("%s: field %s has no yaml tag with a name, so its serialized name is unknown", at, key)
 		default:
-			fields := b.withSibling(v, key, name, at+"."+name)
+			fields := b.fieldWithReference(v, key, name, at+"."+name)
 			if len(fields) > 0 {
 				b.mergeNote(fields[0], tags.Get("merge"), key, at)
 			}
@@ -47,7 +47,7 @@ func (b *builder) fields(owner *types.Named, st *types.Struct, at string) []*Fie
 	return out
 }
 
-// mergeNote documents a field's merge behavior if it differs from the default for its type.
+// mergeNote adds a sentence to a field's description if its merge tag makes it replace earlier layers.
 func (b *builder) mergeNote(f *Field, merge, key, at string) {
 	switch {
 	case merge != "" && merge != "replace":
@@ -74,8 +74,8 @@ func (b *builder) inlined(v *types.Var, key, at string) []*Field {
 	return b.fields(named, st, at)
 }
 
-// field mirrors one field as rejected, overridden or its own type. key is its Go name in the tables, wire its
-// serialized name, and at its path for errors. It returns nil if the type cannot be mirrored.
+// field converts one field, applying any refusal or override from the tables. key is its Go name there, wire its
+// serialized name, and at its path for errors. It returns nil if the type cannot be converted.
 func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	f := &Field{source: key, goType: v.Type(), Name: goName(wire), JSON: wire}
 	f.Note = b.rows.note(key)
@@ -103,7 +103,7 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 		}
 	} else if overridden {
 		f.Type = b.overrideType(row.As, at)
-		b.bound(f, v.Type())
+		b.setDefaultBounds(f, v.Type())
 	} else {
 		typ, ok := b.typeOf(v.Type(), key, at)
 		if !ok {
@@ -111,7 +111,7 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 		}
 
 		f.Type = typ
-		b.bound(f, v.Type())
+		b.setDefaultBounds(f, v.Type())
 	}
 
 	b.limit(f, key, at)
@@ -128,7 +128,7 @@ func (b *builder) overrideType(form Form, at string) Type {
 	return scalar
 }
 
-func (b *builder) bound(f *Field, t types.Type) {
+func (b *builder) setDefaultBounds(f *Field, t types.Type) {
 	bounds := b.rows.tables.Bounds
 	leaf := f.Type
 

@@ -53,7 +53,7 @@ func (b *builder) objectType(named *types.Named, row ObjectRow, at string) (Type
 
 		delete(wanted, v.Name())
 
-		s.Fields = append(s.Fields, b.withSibling(v, source+"."+v.Name(), wire, at+"."+wire)...)
+		s.Fields = append(s.Fields, b.fieldWithReference(v, source+"."+v.Name(), wire, at+"."+wire)...)
 	}
 
 	for _, gone := range slices.Sorted(maps.Keys(wanted)) {

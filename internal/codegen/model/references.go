@@ -62,7 +62,7 @@ const (
 	fromSuffix   = "From"
 )
 
-func (b *builder) withSibling(v *types.Var, key, wire, at string) []*Field {
+func (b *builder) fieldWithReference(v *types.Var, key, wire, at string) []*Field {
 	f := b.field(v, key, wire, at)
 	if f == nil {
 		return nil

@@ -66,7 +66,7 @@ func isSecretName(wire string) bool {
 	return slices.ContainsFunc(words(wire), func(word string) bool { return slices.Contains(secretWords, strings.ToLower(word)) })
 }
 
-// secretFields classifies the fields of a supported document.
+// secretFields adds the secret fields of an offered document to the report, and fails for any that no table classifies.
 func (b *builder) secretFields(kind string, s *Struct, path string) {
 	for _, f := range s.Fields {
 		if f.Resolves != "" {
@@ -136,7 +136,7 @@ func hasSecret(t types.Type, seen []types.Type) bool {
 	return false
 }
 
-// deniedSecrets lists the fields of a kind that is not offered.
+// deniedSecrets adds the secret fields of a kind that is not offered to the report.
 func (b *builder) deniedSecrets(kind load.Kind) {
 	row, denied := lookup[DecidedKind](b.rows, inDenied, kind.Name)
 	if !denied {

@@ -141,7 +141,7 @@ func (b *builder) upstreamFields(owner *types.Named, st *types.Struct, at string
 		case name == "":
 			b.fail("%s: field %s has no json tag with a name, so its serialized name is unknown", at, key)
 		default:
-			out = append(out, b.withSibling(v, key, name, at+"."+name)...)
+			out = append(out, b.fieldWithReference(v, key, name, at+"."+name)...)
 		}
 	}
 
@@ -221,7 +221,7 @@ func (b *builder) mergeField(s *Struct, f *Field) {
 	s.Fields = append(s.Fields, f)
 }
 
-// choice lists the fields of each part. It rereads the rows, because the merged struct holds each field only once.
+// choice maps each discriminator value to its fields in the merged struct s. The kinds come from the TypeMetaRows.
 func (b *builder) choice(row MergedRow, s *Struct) *Choice {
 	c := &Choice{By: row.By, Message: row.Message}
 
@@ -230,7 +230,7 @@ func (b *builder) choice(row MergedRow, s *Struct) *Choice {
 		chosen := ChosenFields{For: part.For, Kind: object.Kind}
 
 		for _, f := range s.Fields {
-			if f.Part == part.Go && len(f.Enum) == 0 {
+			if f.Part == part.Go && len(f.Enum) == 0 { // Only apiVersion and kind have an Enum.
 				chosen.Fields = append(chosen.Fields, f.JSON)
 			}
 		}
@@ -241,7 +241,7 @@ func (b *builder) choice(row MergedRow, s *Struct) *Choice {
 	return c
 }
 
-// upstreamType handles the JSON encoding rules that apply to upstream types but not to machinery's.
+// upstreamType is typeOf for the JSON special cases of a type outside machinery. It returns false if none applies.
 func (b *builder) upstreamType(t types.Type, key, at string) (Type, bool) {
 	if !b.rows.isUpstreamKey(key) {
 		return Type{}, false

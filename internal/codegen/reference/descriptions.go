@@ -150,13 +150,13 @@ var listRules = map[string]listRule{
 	"config/types/v1alpha1.ClusterInlineManifests":    {words: "an item replaces the one of the same `name`"},
 }
 
-// describeMerge describes how a field merges, and whether its children merge individually (below). withItem is true
+// describeMerge describes how a field merges, and reports whether its children merge individually. insideItem is true
 // within a list item or other value that merges as a whole.
-func describeMerge(f *model.Field, known history.Field, withItem bool) (words string, below bool) {
+func describeMerge(f *model.Field, known history.Field, insideItem bool) (words string, childrenMerge bool) {
 	switch {
 	case f.Refusal != "":
 		return "", false
-	case withItem:
+	case insideItem:
 		return "with its item", false
 	case known.Merge == "replace":
 		return "replaces", false

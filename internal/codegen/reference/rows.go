@@ -99,7 +99,6 @@ func (r *rowBuilder) text(f *model.Field, pointer string) string {
 
 	values := r.in.Since.FirstValues[r.kind][pointer]
 	for _, value := range slices.Sorted(maps.Keys(values)) {
-		// Skip unsupported values.
 		if offered := offeredValues(f); offered != nil && !slices.Contains(offered, value) {
 			continue
 		}

@@ -14,7 +14,7 @@ const (
 	merges  = "a plain list on the wire; only the way it merges is its own"
 )
 
-// The wire forms are those that Talos' own decoder accepts, so nothing is converted.
+// scalars lists the types that encode as one value. Their forms are those of Talos' decoder, so nothing is converted.
 func scalars() []model.ScalarRow {
 	return slices.Concat(generalScalars(), fileScalars(), addressScalars(), legacyScalars(), enums())
 }

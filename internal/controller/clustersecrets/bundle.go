@@ -96,12 +96,12 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 // user-provided bundle and otherwise returns a *FaultError.
 func (k *Keeper) Create(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
-	made, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.createBundle(ctx, cluster, config, contract) })
+	created, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.createBundle(ctx, cluster, config, contract) })
 	if err != nil {
 		return nil, err
 	}
 
-	return made.(*corev1.Secret), nil
+	return created.(*corev1.Secret), nil
 }
 
 func (k *Keeper) createBundle(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
@@ -117,12 +117,12 @@ func (k *Keeper) createBundle(ctx context.Context, cluster *clusterv1.Cluster, c
 		return existing, nil
 	}
 
-	if err := k.unlessCopyable(ctx, k.read, k.read, cluster, config, err); err != nil {
+	if err := k.ignoreLostIfCopyable(ctx, k.read, k.read, cluster, config, err); err != nil {
 		return nil, err
 	}
 
 	// Serialize copies, so that the second of two Clusters naming the same bundle detects the conflict.
-	if userBundle(config) != "" {
+	if userBundleName(config) != "" {
 		k.copying.Lock()
 		defer k.copying.Unlock()
 	}
@@ -143,7 +143,7 @@ func (k *Keeper) createBundle(ctx context.Context, cluster *clusterv1.Cluster, c
 		return existing, err
 	}
 
-	// Avoid rereading the source to compare it with its copy.
+	// Record that the copy matches this version of its source, so that compareUserBundle need not reread it.
 	if copied != (inputs.Version{}) {
 		k.proofs.Add(proof{bundle: inputs.ContentVersion(secret), object: copied}, true)
 	}
@@ -163,7 +163,7 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 		return nil, "", copied, err
 	}
 
-	if ref := userBundle(config); ref != "" {
+	if ref := userBundleName(config); ref != "" {
 		bundle, copied, err := k.copyUserBundle(ctx, k.read, k.read, cluster, config, contract, supplied)
 
 		return bundle, "copied from Secret " + ref, copied, err
@@ -190,7 +190,7 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	contract version.Contract, supplied []*corev1.Secret,
 ) (*secrets.Bundle, inputs.Version, error) {
-	ref := userBundle(config)
+	ref := userBundleName(config)
 
 	bundle, copied, err := k.readUserBundle(ctx, read, cluster, config)
 	if err != nil {
@@ -216,8 +216,8 @@ func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluste
 	return bundle, copied, nil
 }
 
-// supplied returns the CA and key Secrets that predate the bundle. Read them live before generating: users apply them
-// together with the Cluster, and a bundle that missed an uncached one would conflict with it permanently.
+// supplied returns the CA and key Secrets that the user created before the bundle. Read them live before generating it:
+// users apply them together with the Cluster, and a bundle that missed one would conflict with it permanently.
 func (k *Keeper) supplied(ctx context.Context, read reader, cluster *clusterv1.Cluster) ([]*corev1.Secret, error) {
 	var found []*corev1.Secret
 
@@ -246,7 +246,7 @@ func (k *Keeper) supplied(ctx context.Context, read reader, cluster *clusterv1.C
 	return found, nil
 }
 
-func userBundle(config *bootstrapv1.TalosClusterConfig) string {
+func userBundleName(config *bootstrapv1.TalosClusterConfig) string {
 	if config == nil || config.Spec.SecretsRef == nil {
 		return ""
 	}
@@ -261,7 +261,7 @@ func secretsRefError(config *bootstrapv1.TalosClusterConfig, err error) error {
 // readUserBundle reads the bundle that the TalosClusterConfig refers to; nil means that the Secret does not exist.
 func (k *Keeper) readUserBundle(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 ) (*secrets.Bundle, inputs.Version, error) {
-	secret, err := read(ctx, keyOf(cluster, userBundle(config)))
+	secret, err := read(ctx, keyOf(cluster, userBundleName(config)))
 	if secret == nil || err != nil {
 		return nil, inputs.Version{}, err
 	}
@@ -279,7 +279,7 @@ func (k *Keeper) readUserBundle(ctx context.Context, read reader, cluster *clust
 func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle, stored *corev1.Secret,
 ) error {
-	ref := userBundle(config)
+	ref := userBundleName(config)
 	if ref == "" || ref == stored.Name {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, s
 	}
 }
 
-// TalosconfigIsDue reports whether the talosconfig Secret has yet to be renewed. A user-managed one never is.
+// TalosconfigIsDue reports whether the talosconfig Secret needs renewal. It is false for a user-managed one.
 func (k *Keeper) TalosconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
 ) (bool, error) {
 	secret, err := k.cached(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))

@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// followKubernetesCA puts the bundle's CA into <cluster>-ca if a rotation has replaced the one there.
+// followKubernetesCA copies the bundle's Kubernetes CA into the Secret <cluster>-ca once a rotation has outdated that.
 func (k *Keeper) followKubernetesCA(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation) error {
 	stored, err := k.cached(ctx, keyOf(cluster, secret.Name(cluster.Name, secret.ClusterCA)))
 	if stored == nil || err != nil || !rotation.Outdates(cluster.Name, stored) {
@@ -47,7 +47,8 @@ func kubernetesSecrets(ctx context.Context, read reader, cluster *clusterv1.Clus
 	return ca, kubeconfig, err
 }
 
-// KubeconfigIsDue reports whether <cluster>-ca or the kubeconfig Secret has yet to follow the phase of a rotation.
+// KubeconfigIsDue reports whether <cluster>-ca or the kubeconfig is missing or not yet updated for the rotation's
+// phase.
 func (k *Keeper) KubeconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, rotation secrets.CARotation) (bool, error) {
 	ca, kubeconfig, err := kubernetesSecrets(ctx, k.cached, cluster)
 	if kubeconfig == nil || err != nil {

@@ -24,11 +24,11 @@ func CheckedNames(cluster string) []string {
 }
 
 // Check is a read-only version of Create, Open and Keep: it returns the problems with a cluster's secrets that block
-// rendering. made reports whether the bundle exists; if it does not and there are no faults, the first machine creates
-// it. read returns a Secret in the cluster's namespace, or nil if it does not exist.
+// rendering. If bundleExists is false and there are no faults, the first machine creates the bundle. read returns a
+// Secret in the cluster's namespace, or nil if it does not exist.
 func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	read func(ctx context.Context, name string) (*corev1.Secret, error),
-) (made bool, faults []*FaultError, err error) {
+) (bundleExists bool, faults []*FaultError, err error) {
 	reader := func(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) { return read(ctx, key.Name) }
 
 	bundle, err := read(ctx, secrets.BundleName(cluster.Name))
@@ -89,7 +89,7 @@ func (k *Keeper) checkExisting(ctx context.Context, read reader, cluster *cluste
 }
 
 func (k *Keeper) checkBeforeCreation(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig) []error {
-	if err := k.unlessCopyable(ctx, read, k.find, cluster, config, k.checkNotLost(ctx, cluster)); err != nil {
+	if err := k.ignoreLostIfCopyable(ctx, read, k.find, cluster, config, k.checkNotLost(ctx, cluster)); err != nil {
 		return []error{err}
 	}
 
@@ -98,7 +98,7 @@ func (k *Keeper) checkBeforeCreation(ctx context.Context, read reader, cluster *
 		return []error{err}
 	}
 
-	if userBundle(config) == "" {
+	if userBundleName(config) == "" {
 		return []error{k.checkSupplied(cluster, supplied)}
 	}
 

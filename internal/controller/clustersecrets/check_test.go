@@ -362,7 +362,7 @@ func madeOf(d *keeperFixture, secret *corev1.Secret) map[string]*corev1.Secret {
 	bundle, _, err := secrets.FromSecret(secret, machinerysecrets.NewFixedClock(birth))
 	d.Expect(err).NotTo(HaveOccurred())
 
-	made, err := d.keeper.make(clusterC(), bundle, nil)
+	made, err := d.keeper.buildMissing(clusterC(), bundle, nil)
 	d.Expect(err).NotTo(HaveOccurred())
 
 	byName := map[string]*corev1.Secret{}

@@ -34,7 +34,7 @@ func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleS
 		return err
 	}
 
-	upToDate := len(found) == len(derivedNames(cluster)) && owned(bundleSecret, cluster, pin) == nil
+	upToDate := len(found) == len(derivedNames(cluster)) && withOwnership(bundleSecret, cluster, pin) == nil
 	for _, secret := range found {
 		upToDate = upToDate && belongs(secret, cluster)
 	}
@@ -57,7 +57,7 @@ func derivedNames(cluster *clusterv1.Cluster) []string {
 }
 
 // derived returns the existing derived Secrets after verifying them against the bundle.
-func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made *corev1.Secret,
+func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cluster, bundle *secrets.Bundle, bundleSecret *corev1.Secret,
 ) (map[string]*corev1.Secret, error) {
 	found := map[string]*corev1.Secret{}
 
@@ -71,7 +71,7 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 			continue
 		}
 
-		if err := k.checkMatchesBundle(cluster, bundle, made, secret); err != nil {
+		if err := k.checkMatchesBundle(cluster, bundle, bundleSecret, secret); err != nil {
 			return nil, err
 		}
 
@@ -81,14 +81,14 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 	return found, nil
 }
 
-// checkMatchesBundle verifies an existing Secret against the bundle. A talosconfig may be user-managed; see renew.
-func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.Bundle, made, secret *corev1.Secret) error {
+// checkMatchesBundle verifies an existing Secret against the bundle. It leaves a user-managed talosconfig to renew.
+func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.Bundle, bundleSecret, secret *corev1.Secret) error {
 	if err := rejectBootstrapData(secret); err != nil {
 		return err
 	}
 
-	err := k.verifyOnce(proof{bundle: inputs.ContentVersion(made), object: inputs.ContentVersion(secret)}, func() error {
-		rotation, err := secrets.CARotationOf(made)
+	err := k.verifyOnce(proof{bundle: inputs.ContentVersion(bundleSecret), object: inputs.ContentVersion(secret)}, func() error {
+		rotation, err := secrets.CARotationOf(bundleSecret)
 		if err != nil {
 			return err
 		}
@@ -106,21 +106,21 @@ func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.
 	return nil
 }
 
-// complete creates the missing Secrets. It verifies everything before the first write.
+// complete creates the missing derived Secrets, and makes the Cluster own the others. It verifies all before any write.
 func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
 	found, err := k.derived(ctx, k.find, cluster, bundle, bundleSecret)
 	if err != nil {
 		return err
 	}
 
-	made, err := k.make(cluster, bundle, found)
+	missing, err := k.buildMissing(cluster, bundle, found)
 	if err != nil {
 		return err
 	}
 
 	all := slices.AppendSeq([]*corev1.Secret{bundleSecret}, maps.Values(found))
 
-	for _, secret := range made {
+	for _, secret := range missing {
 		if _, err := k.setEndpoints(ctx, cluster, secret); err != nil {
 			return err
 		}
@@ -140,7 +140,7 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 		}
 	}
 
-	for _, secret := range made {
+	for _, secret := range missing {
 		if err := k.createDerived(ctx, cluster, bundle, bundleSecret, secret); err != nil {
 			return err
 		}
@@ -149,17 +149,17 @@ func (k *Keeper) complete(ctx context.Context, cluster *clusterv1.Cluster, bundl
 	return nil
 }
 
-// make builds the Secrets missing from found, in derivedNames order.
-func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found map[string]*corev1.Secret) ([]*corev1.Secret, error) {
+// buildMissing builds the Secrets missing from found, in derivedNames order.
+func (k *Keeper) buildMissing(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found map[string]*corev1.Secret) ([]*corev1.Secret, error) {
 	authorities, err := secrets.AuthoritySecrets(cluster, bundle)
 	if err != nil {
 		return nil, invalid(err)
 	}
 
-	made := slices.DeleteFunc(authorities, func(secret *corev1.Secret) bool { return found[secret.Name] != nil })
+	missing := slices.DeleteFunc(authorities, func(secret *corev1.Secret) bool { return found[secret.Name] != nil })
 
 	if found[secrets.TalosconfigName(cluster.Name)] != nil {
-		return made, nil
+		return missing, nil
 	}
 
 	// No machine endpoints yet: a machine has no address before it has a config.
@@ -173,11 +173,11 @@ func (k *Keeper) make(cluster *clusterv1.Cluster, bundle *secrets.Bundle, found 
 		return nil, invalid(err)
 	}
 
-	return append(made, secret), nil
+	return append(missing, secret), nil
 }
 
 // createDerived creates the Secret, or adopts a concurrently created one that matches the bundle.
-func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, made, secret *corev1.Secret) error {
+func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, bundleSecret, secret *corev1.Secret) error {
 	existing, err := k.create(ctx, secret)
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (k *Keeper) createDerived(ctx context.Context, cluster *clusterv1.Cluster, 
 		return nil
 	}
 
-	if err := k.checkMatchesBundle(cluster, bundle, made, existing); err != nil {
+	if err := k.checkMatchesBundle(cluster, bundle, bundleSecret, existing); err != nil {
 		return err
 	}
 

@@ -16,12 +16,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// CheckCached checks a cluster's cached secrets and returns a *FaultError for any problem. It does no live reads and no writes.
-// bundleUser names a machine that already uses the secrets, such as "Machine w-1", so a missing bundle is an error.
-//
-// known is false if the bundle lacks the label that the cache selects by; the next Cluster reconcile adds it. Only Open
-// detects a mismatch with spec.secretsRef.
-func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, bundleUser string) (known bool, err error) {
+// CheckCached checks a cluster's cached secrets, without live reads or writes, and returns a *FaultError for any
+// problem. bundleUser names a machine that already uses the secrets, such as "Machine w-1", so a missing bundle is an
+// error. checked is false if the bundle lacks the label that the cache selects by; the next Cluster reconcile adds it.
+// Only Open detects a mismatch with spec.secretsRef.
+func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, bundleUser string) (checked bool, err error) {
 	key := keyOf(cluster, secrets.BundleName(cluster.Name))
 
 	secret, err := k.shared(ctx, key)
@@ -35,7 +34,7 @@ func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, bu
 			return false, err
 		}
 
-		return true, lost(cluster, hasBootstrapData(cluster, bundleUser))
+		return true, lostBundleError(cluster, hasBootstrapData(cluster, bundleUser))
 	}
 
 	bundle, err := k.Read(secret)

@@ -105,7 +105,7 @@ func (k *Keeper) version(ctx context.Context, key client.ObjectKey) (inputs.Vers
 	return k.versions.Version(ctx, key.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: key.Name})
 }
 
-// cached reads from the cache; nil means that the cache has none.
+// cached returns a Secret from the cache, or nil if the cache does not have it.
 func (k *Keeper) cached(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	return objects.FindSecret(ctx, k.client, key)
 }
@@ -120,7 +120,7 @@ func (k *Keeper) read(ctx context.Context, key client.ObjectKey) (*corev1.Secret
 	return objects.FindSecret(ctx, k.live, key)
 }
 
-// create creates a Secret or returns the existing one. A rejection by a quota or admission policy is a *FaultError.
+// create creates a Secret and returns nil, or returns the existing one. A quota or policy rejection is a *FaultError.
 func (k *Keeper) create(ctx context.Context, secret *corev1.Secret) (existing *corev1.Secret, err error) {
 	err = k.client.Create(ctx, secret)
 

@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// KeepAfterDeletion lets the Cluster's own bundle and talosconfig stay until the user deletes them.
+// KeepAfterDeletion marks the Cluster's bundle and talosconfig Secrets so that they are not deleted with it.
 func KeepAfterDeletion(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) error {
 	for _, name := range secrets.LastingNames(cluster.Name) {
 		secret, err := objects.FindSecret(ctx, c, keyOf(cluster, name))
@@ -41,7 +41,8 @@ func KeepAfterDeletion(ctx context.Context, c client.Client, cluster *clusterv1.
 	return nil
 }
 
-// keptError gives the user of a new Cluster the choice between its predecessor and an empty cluster.
+// keptError explains that a Secret was kept from an earlier Cluster, and how to restore that cluster or start a new
+// one.
 func keptError(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
 	purpose := "retained hosts"
 	remedy := "adopt them, or restore a snapshot with " + prose.Command("etcd", "restore", "FILE", "--cluster", cluster.Name, "-n", cluster.Namespace)

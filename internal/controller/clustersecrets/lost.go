@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// RejectLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would
-// form a separate cluster. Cluster status is no proof: it awaits the control plane's response, and moves drop it.
+// RejectLost returns an error if the bundle is missing although machines use it: with a new one, later machines would
+// form a separate cluster. Cluster status alone cannot show that, because it is set late and a move drops it.
 func (k *Keeper) RejectLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	_, err := k.confirmLost(ctx, cluster, k.checkNotLost(ctx, cluster))
 
@@ -45,7 +45,7 @@ func (k *Keeper) confirmLost(ctx context.Context, cluster *clusterv1.Cluster, fa
 // checkNotLost is RejectLost for a bundle that is known not to exist.
 func (k *Keeper) checkNotLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	if Initialized(cluster) {
-		return lost(cluster, fmt.Sprintf("Cluster %s is initialized", cluster.Name))
+		return lostBundleError(cluster, fmt.Sprintf("Cluster %s is initialized", cluster.Name))
 	}
 
 	return lostIfUsed(ctx, cluster, k.bundleUser)
@@ -68,7 +68,7 @@ func lostIfUsed(ctx context.Context, cluster *clusterv1.Cluster, find func(conte
 		return err
 	}
 
-	return lost(cluster, hasBootstrapData(cluster, bundleUser))
+	return lostBundleError(cluster, hasBootstrapData(cluster, bundleUser))
 }
 
 // Initialized reports whether the control plane is initialized, after which the secrets must not be regenerated.
@@ -76,10 +76,10 @@ func Initialized(cluster *clusterv1.Cluster) bool {
 	return ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// unlessCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying
+// ignoreLostIfCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying
 // regenerates nothing. The source Secret is required only while the copy is missing.
-func (k *Keeper) unlessCopyable(ctx context.Context, read, readOther reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, lostErr error) error {
-	ref := userBundle(config)
+func (k *Keeper) ignoreLostIfCopyable(ctx context.Context, read, readOther reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, lostErr error) error {
+	ref := userBundleName(config)
 	if ReasonOf(lostErr) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
 		return lostErr
 	}
@@ -122,7 +122,7 @@ func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster)
 		return nil, err
 	}
 
-	if userBundle(config) == "" {
+	if userBundleName(config) == "" {
 		return nil, lostErr
 	}
 
@@ -138,15 +138,15 @@ func (k *Keeper) ExplainLost(ctx context.Context, cluster *clusterv1.Cluster) er
 	}
 
 	config, err := k.clusterConfig(ctx, cluster)
-	if err != nil || userBundle(config) == "" {
+	if err != nil || userBundleName(config) == "" {
 		return cmp.Or(err, fault)
 	}
 
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMissingReason, Err: fmt.Errorf(
-		"%w, or provide it in Secret %s, which TalosClusterConfig %s names in spec.secretsRef", fault, userBundle(config), config.Name)}
+		"%w, or provide it in Secret %s, which TalosClusterConfig %s names in spec.secretsRef", fault, userBundleName(config), config.Name)}
 }
 
-// clusterConfig returns the cluster's cached TalosClusterConfig, or nil for none or several. Others report conflicts.
+// clusterConfig returns the cluster's cached TalosClusterConfig, or nil if there is none or more than one.
 func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := k.client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {
@@ -158,7 +158,7 @@ func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) 
 	return config, nil
 }
 
-func lost(cluster *clusterv1.Cluster, because string) error {
+func lostBundleError(cluster *clusterv1.Cluster, because string) error {
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMissingReason, Err: fmt.Errorf(
 		"secret %s does not exist, and %s: Ichor never regenerates secrets that are in use; restore the Secret from a backup",
 		secrets.BundleName(cluster.Name), because)}

@@ -34,7 +34,7 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 	setsPin := pin != "" && secret.Annotations[secrets.ConfigContractAnnotation] == ""
 
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
-		wanted := owned(secret, cluster, pin)
+		wanted := withOwnership(secret, cluster, pin)
 		if wanted == nil {
 			return nil
 		}
@@ -63,8 +63,8 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 	return redactedWriteError(secret, "set its owner and label", err)
 }
 
-// owned returns the desired Secret, or nil if it is up to date.
-func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev1.Secret {
+// withOwnership returns a copy of the Secret with the Cluster's owner reference, label and pin, or nil if it has them.
+func withOwnership(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev1.Secret {
 	if secret.Annotations[secrets.ConfigContractAnnotation] != "" {
 		pin = ""
 	}
@@ -88,8 +88,7 @@ func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, secrets.ConfigContractAnnotation, pin)
 	}
 
-	// A bundle from the user or another provider lacks the known rules. The first pin marks the first render, so add
-	// them.
+	// Record the validation rules known at the first render, which sets the pin. An imported bundle has none yet.
 	if pin != "" && !metav1.HasAnnotation(secret.ObjectMeta, bootstrapv1.KnownRulesAnnotation) {
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, bootstrapv1.KnownRulesAnnotation, rules.ForNewMachines())
 	}

@@ -19,9 +19,9 @@ import (
 // administrators, and their nodes discover each other. It compares Talos cluster IDs, which are unique per generated
 // bundle. No watch reports the other Cluster's deletion.
 //
-// others reads only uncached bundles, which may be new. Cached ones can number hundreds, and their IDs never change.
+// readUncached is used only for bundles that the cache lacks. Cached ones can number hundreds, and keep their IDs.
 // Two processes copying the same bundle at once would miss each other; leader election prevents that.
-func (k *Keeper) rejectSharedBundle(ctx context.Context, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
+func (k *Keeper) rejectSharedBundle(ctx context.Context, readUncached reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle,
 ) error {
 	clusters := &clusterv1.ClusterList{}
@@ -41,7 +41,7 @@ func (k *Keeper) rejectSharedBundle(ctx context.Context, others reader, cluster 
 
 		secret, err := k.cached(ctx, key)
 		if secret == nil && err == nil {
-			secret, err = others(ctx, key)
+			secret, err = readUncached(ctx, key)
 		}
 
 		if err != nil {
@@ -59,11 +59,11 @@ func (k *Keeper) rejectSharedBundle(ctx context.Context, others reader, cluster 
 
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Again: true, Err: fmt.Errorf(
 		"TalosClusterConfig %s: spec.secretsRef: secret %s: holds the bundle of Cluster %s, whose administrators would gain access to this "+
-			"Cluster: give each Cluster its own bundle", config.Name, userBundle(config), slices.Min(sharing))}
+			"Cluster: give each Cluster its own bundle", config.Name, userBundleName(config), slices.Min(sharing))}
 }
 
-// holdsBundle reports whether the Secret holds the bundle. It bypasses the bundle cache to avoid evicting bundles in
-// use. An unreadable bundle is reported on its own Cluster.
+// holdsBundle reports whether the Secret holds a bundle with the same cluster ID. It bypasses the bundle cache to avoid
+// evicting bundles in use, and ignores an unreadable bundle, which its own Cluster reports.
 func holdsBundle(secret *corev1.Secret, bundle *secrets.Bundle, clock secrets.Clock) bool {
 	theirs, err := secrets.Decode(secret.Data[secrets.BundleKey], clock)
 

@@ -53,7 +53,7 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 		versions = append(versions, inputs.ContentVersion(secret))
 	}
 
-	if versions[0] == (inputs.Version{}) {
+	if versions[0] == (inputs.Version{}) { // The bundle is not in the cache.
 		// The next Cluster reconcile labels an unlabeled bundle.
 		unlabelled, err := k.version(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 		if unlabelled != (inputs.Version{}) || err != nil {
@@ -65,14 +65,14 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 
 	state.Bundle = found[0]
 
-	known, _ := k.states.Get(cluster.UID)
-	if !slices.Equal(known.versions, versions) {
-		known = knownState{versions, k.verifyAll(cluster, found[0], found[1:])}
-		k.states.Add(cluster.UID, known)
+	cached, _ := k.states.Get(cluster.UID)
+	if !slices.Equal(cached.versions, versions) {
+		cached = knownState{versions, k.verifyAll(cluster, found[0], found[1:])}
+		k.states.Add(cluster.UID, cached)
 	}
 
-	if known.err != nil {
-		return state.with(known.err)
+	if cached.err != nil {
+		return state.with(cached.err)
 	}
 
 	return state.with(k.rejectLeftovers(ctx, cluster, found))

@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// Options returns the options of a controller in which one namespace can reconcile that many objects at once. As many
-// workers again are left for the others.
+// Options returns controller options that let one namespace reconcile concurrency objects at once. The controller has
+// twice that many workers, so that some are left for other namespaces.
 func Options(concurrency int) controller.Options {
 	workers := 2 * concurrency
 
@@ -87,7 +87,7 @@ func (q *queue) admit(request reconcile.Request, priority int) bool {
 	return false
 }
 
-// takeWorker reports whether the namespace gets another worker.
+// takeWorker gives the namespace another worker and returns true, unless it already uses as many as are still free.
 func (q *queue) takeWorker(namespace string) bool {
 	if q.running[namespace] >= q.free {
 		return false

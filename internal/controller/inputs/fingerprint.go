@@ -77,48 +77,48 @@ type objectFacts struct {
 
 // Fingerprint hashes the observed inputs, the bundle Secret's version and the machine's pinned config contract, if any.
 func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version, pin string) (Fingerprint, error) {
-	known, err := r.facts(ctx, seen)
+	state, err := r.facts(ctx, seen)
 	if err != nil {
 		return Fingerprint{}, err
 	}
 
-	known.TalosConfig = specVersion(seen.TalosConfig)
-	known.Secrets = map[string]any{"bundle": bundle, "pin": pin}
+	state.TalosConfig = specVersion(seen.TalosConfig)
+	state.Secrets = map[string]any{"bundle": bundle, "pin": pin}
 
-	return known.sum()
+	return state.sum()
 }
 
 func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
-	known := facts{
+	state := facts{
 		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, seen.Cluster.Spec.ControlPlaneEndpoint, seen.Cluster.Spec.ClusterNetwork},
 		Machine: seen.Machine,
 	}
 
 	if seen.fault != nil {
-		known.Faults = append(known.Faults, seen.fault.Error())
+		state.Faults = append(state.Faults, seen.fault.Error())
 	}
 
 	in := seen.input()
 
 	if governing, err := storage.Select(in.Cluster, in.Storages, in.Machine.Labels); err != nil {
-		known.Faults = append(known.Faults, err.Error())
+		state.Faults = append(state.Faults, err.Error())
 	} else if governing != nil {
-		known.Storage = new(specVersion(governing))
+		state.Storage = new(specVersion(governing))
 	}
 
 	patches, err := machineconfig.SelectPatches(in)
 	if err != nil {
-		known.Faults = append(known.Faults, err.Error())
+		state.Faults = append(state.Faults, err.Error())
 	}
 
 	for _, patch := range patches {
-		known.Patches = append(known.Patches, PatchVersion(patch.Object()))
+		state.Patches = append(state.Patches, PatchVersion(patch.Object()))
 	}
 
 	objects := machineconfig.ReferencedObjects(in)
 
 	if config := seen.ClusterConfig; config != nil {
-		known.ClusterConfig = new(specVersion(config))
+		state.ClusterConfig = new(specVersion(config))
 
 		for _, name := range ReferencedSecrets(config) {
 			objects = append(objects, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
@@ -128,13 +128,13 @@ func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	for _, key := range objects {
 		version, err := r.Version(ctx, seen.TalosConfig.Namespace, key)
 		if err != nil {
-			return known, err
+			return state, err
 		}
 
-		known.Objects = append(known.Objects, objectFacts{key, version})
+		state.Objects = append(state.Objects, objectFacts{key, version})
 	}
 
-	return known, nil
+	return state, nil
 }
 
 func (f facts) sum() (Fingerprint, error) {

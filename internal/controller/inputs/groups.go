@@ -46,7 +46,7 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 		return nil, nil, err
 	}
 
-	named := slices.ContainsFunc(settings.Patches, parsedTouchesHostname)
+	hostnamePatched := slices.ContainsFunc(settings.Patches, parsedTouchesHostname)
 	usesName := slices.ContainsFunc(settings.Patches, func(patch *machineconfig.Patch) bool {
 		return slices.Contains(patch.ValueNames(), values.MachineName)
 	})
@@ -58,7 +58,7 @@ func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*mach
 	index := map[string]int{}
 
 	for _, subject := range subjects {
-		key, err := groupKey(subject, named)
+		key, err := groupKey(subject, hostnamePatched)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -85,16 +85,16 @@ func parsedTouchesHostname(patch *machineconfig.Patch) bool { return TouchesHost
 // TouchesHostname reports whether the patch sets or deletes a document that can hold the hostname.
 func TouchesHostname(patch *bootstrapv1.TalosConfigPatch) bool {
 	spec := &patch.Spec
-	sets := func(kind string) bool {
+	holdsHostname := func(kind string) bool {
 		return kind == string(machineconfigv1alpha1.KindHostnameConfig) || kind == string(machineconfigv1alpha1.KindConfig)
 	}
 
-	return slices.ContainsFunc(spec.Documents, func(document machineconfigv1alpha1.Document) bool { return sets(string(document.Kind)) }) ||
-		slices.ContainsFunc(spec.Deletions, func(deletion bootstrapv1.PatchDeletion) bool { return sets(deletion.Kind) })
+	return slices.ContainsFunc(spec.Documents, func(document machineconfigv1alpha1.Document) bool { return holdsHostname(string(document.Kind)) }) ||
+		slices.ContainsFunc(spec.Deletions, func(deletion bootstrapv1.PatchDeletion) bool { return holdsHostname(deletion.Kind) })
 }
 
-// groupKey is equal for machines that one render can stand for. Unless named is set, it ignores a valid hostname.
-func groupKey(subject Subject, named bool) (string, error) {
+// groupKey returns a key that machines with equivalent configs share. Valid hostnames count only if hostnamePatched.
+func groupKey(subject Subject, hostnamePatched bool) (string, error) {
 	machine := subject.Machine
 	hostname := ""
 
@@ -108,7 +108,7 @@ func groupKey(subject Subject, named bool) (string, error) {
 	}
 
 	// All DNS labels validate alike.
-	if !named && len(validation.IsDNS1123Label(hostname)) == 0 {
+	if !hostnamePatched && len(validation.IsDNS1123Label(hostname)) == 0 {
 		hostname = "label"
 	}
 
@@ -127,16 +127,16 @@ func groupKey(subject Subject, named bool) (string, error) {
 
 // GroupFingerprint hashes the group's inputs, excluding machine names, and the Cluster's pinned contract.
 func (r *Reader) GroupFingerprint(ctx context.Context, group Group, pin string) (Fingerprint, error) {
-	known, err := r.facts(ctx, group.Observed)
+	state, err := r.facts(ctx, group.Observed)
 	if err != nil {
 		return Fingerprint{}, err
 	}
 
-	known.Machine = machineconfig.Machine{}
-	known.TalosConfig = group.key
-	known.Secrets = map[string]any{"pin": pin}
+	state.Machine = machineconfig.Machine{}
+	state.TalosConfig = group.key
+	state.Secrets = map[string]any{"pin": pin}
 
-	return known.sum()
+	return state.sum()
 }
 
 // subjects are the machines of the namespace that have a TalosConfig and a Cluster. Nothing in them may be changed.
@@ -195,7 +195,8 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	return subjects, nil
 }
 
-// newestControlPlaneVersions returns a version by Cluster name. It skips invalid ones, which the render reports.
+// newestControlPlaneVersions returns the newest valid version of each Cluster's control-plane Machines, by Cluster
+// name.
 func newestControlPlaneVersions(machines []clusterv1.Machine) map[string]version.Kubernetes {
 	newest := map[string]version.Kubernetes{}
 
@@ -205,8 +206,8 @@ func newestControlPlaneVersions(machines []clusterv1.Machine) map[string]version
 			continue
 		}
 
-		if own, err := version.ParseKubernetes(machine.Spec.Version); err == nil && own.Compare(newest[machine.Spec.ClusterName]) > 0 {
-			newest[machine.Spec.ClusterName] = own
+		if parsed, err := version.ParseKubernetes(machine.Spec.Version); err == nil && parsed.Compare(newest[machine.Spec.ClusterName]) > 0 {
+			newest[machine.Spec.ClusterName] = parsed
 		}
 	}
 

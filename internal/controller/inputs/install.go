@@ -31,8 +31,9 @@ func (r *Reader) RenderNew(ctx context.Context, seen Observed, in machineconfig.
 	return seen.RenderNew(in, members)
 }
 
-// RenderNew renders the config that a new machine boots from. Settings that other nodes already run must keep working.
-// Finding them reads every Machine of the cluster, so members is called only after a validation error.
+// RenderNew renders the config that a new machine boots from. After a validation error, it renders again with the
+// inputs that other nodes already run, which must keep working. Only then does it call members, which reads every
+// Machine.
 func (o Observed) RenderNew(in machineconfig.Input, members func() ([]Member, error)) (machineconfig.Config, error) {
 	in.FirstInstall = true
 
@@ -71,7 +72,8 @@ func (o Observed) inUse(joined []Member) map[machineconfig.ObjectKey]bool {
 	return inUse
 }
 
-// runningInputs falls back to the inputs of the bootstrap data if the control-plane provider has recorded none.
+// runningInputs returns the inputs of the config that the node runs: those on its Machine, or else its bootstrap
+// data's.
 func (m Member) runningInputs() []bootstrapv1.RenderedInput {
 	var running []bootstrapv1.RenderedInput
 

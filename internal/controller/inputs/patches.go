@@ -3,6 +3,8 @@
 package inputs
 
 import (
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -58,10 +60,7 @@ func (c *patchCache) all(namespace string, list *bootstrapv1.TalosConfigPatchLis
 }
 
 func (c *patchCache) store(namespace string, patches []*machineconfig.Patch) {
-	byName := make(parsedPatches, len(patches))
-	for _, patch := range patches {
-		byName[patch.Object().Name] = patch
-	}
+	byName := xslices.ToMap(patches, func(patch *machineconfig.Patch) (string, *machineconfig.Patch) { return patch.Object().Name, patch })
 
 	c.byNamespace.Add(namespace, byName)
 }

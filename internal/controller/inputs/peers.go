@@ -63,7 +63,7 @@ func (r *Reader) members(ctx context.Context, cluster *clusterv1.Cluster, option
 	return members, nil
 }
 
-// peersOf skips the Machines that are being deleted, and sorts the others by name. One without a version has that of its kubelet.
+// peersOf returns the members that are not being deleted, by name. A Machine without a version gets its kubelet's.
 func peersOf(members []Member) []machineconfig.Peer {
 	var peers []machineconfig.Peer
 

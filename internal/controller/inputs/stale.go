@@ -51,7 +51,7 @@ func (r *Reader) firstStale(ctx context.Context, namespace string) (string, erro
 	return "", nil
 }
 
-// staleObject names one stale object of a kind.
+// staleObject compares the cached objects of a kind with a live list, and names one that is stale, or returns "".
 func (r *Reader) staleObject(ctx context.Context, namespace, kind string, cached client.ObjectList) (string, error) {
 	live := &metav1.PartialObjectMetadataList{}
 	live.SetGroupVersionKind(bootstrapv1.GroupVersion.WithKind(kind + "List"))
@@ -64,12 +64,12 @@ func (r *Reader) staleObject(ctx context.Context, namespace, kind string, cached
 		return "", fmt.Errorf("list %T: %w", cached, err)
 	}
 
-	known := map[string]metav1.Object{}
+	byName := map[string]metav1.Object{}
 
 	if err := meta.EachListItem(cached, func(item runtime.Object) error {
 		object, err := meta.Accessor(item)
 		if err == nil {
-			known[object.GetName()] = object
+			byName[object.GetName()] = object
 		}
 
 		return err
@@ -77,25 +77,25 @@ func (r *Reader) staleObject(ctx context.Context, namespace, kind string, cached
 		return "", fmt.Errorf("list %T: %w", cached, err)
 	}
 
-	return difference(known, live), nil
+	return difference(byName, live), nil
 }
 
-// difference returns the first name whose cached state predates the live list, or "". It modifies known.
-func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetadataList) string {
+// difference returns the first name whose cached state predates the live list, or "". It modifies cached.
+func difference(cached map[string]metav1.Object, live *metav1.PartialObjectMetadataList) string {
 	var names []string
 
 	for i := range live.Items {
 		now := &live.Items[i]
 
-		if then, ok := known[now.Name]; !ok || then.GetUID() != now.UID || then.GetGeneration() < now.Generation {
+		if then, ok := cached[now.Name]; !ok || then.GetUID() != now.UID || then.GetGeneration() < now.Generation {
 			names = append(names, now.Name)
 		}
 
-		delete(known, now.Name)
+		delete(cached, now.Name)
 	}
 
 	// A cached object that the list lacks is either deleted or newer than the list. Only a deleted one is stale.
-	for name, object := range known {
+	for name, object := range cached {
 		if order, err := resourceversion.CompareResourceVersion(object.GetResourceVersion(), live.ResourceVersion); err == nil && order <= 0 {
 			names = append(names, name)
 		}

@@ -36,11 +36,11 @@ func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cac
 		DefaultNamespaces: namespaces(namespace),
 		DefaultTransform:  NewSlimmer().Metadata(annotations...),
 	})
-	if err != nil {
-		return nil, fmt.Errorf("cache of the metadata of Secrets and ConfigMaps: %w", err)
+	if err == nil {
+		err = mgr.Add(standbyCache{metadata})
 	}
 
-	if err := mgr.Add(standbyCache{metadata}); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("cache of the metadata of Secrets and ConfigMaps: %w", err)
 	}
 
@@ -50,12 +50,11 @@ func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cac
 // standbyCache runs without leader election, like the manager's cache, so that a new leader starts with a warm cache.
 type standbyCache struct{ cache.Cache }
 
-// NeedLeaderElection is false.
 func (standbyCache) NeedLeaderElection() bool { return false }
 
-// within restricts a cache to namespace, unless it is empty. The cache then makes namespaced requests, so namespaced
-// RBAC permissions suffice. DefaultNamespaces would too, but Cluster API's controller cannot read the resource version
-// of its informers, which would fail every reconcile after a write.
+// within returns a selector that restricts a cache to namespace, or nil if that is empty. The cache then makes
+// namespaced requests, so namespaced RBAC permissions suffice. With DefaultNamespaces instead, Cluster API's controller
+// could not read the informers' resource versions, and every reconcile after a write would fail.
 func within(namespace string) fields.Selector {
 	if namespace == "" {
 		return nil

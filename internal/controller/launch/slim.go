@@ -52,7 +52,7 @@ func (s Slimmer) secret(keep func(name string) bool, common []string) toolscache
 // strip replaces each non-empty value with a placeholder.
 func strip(data map[string][]byte) map[string][]byte {
 	if len(data) == len(strippedData) && len(data["value"]) > 0 {
-		return strippedData
+		return strippedData // Data Secrets have only the key "value", so they can share one map.
 	}
 
 	for key, value := range data {

@@ -20,7 +20,6 @@ type secretWarnings struct{ next http.RoundTripper }
 
 var _ utilnet.RoundTripperWrapper = secretWarnings{}
 
-// RoundTrip sends the request.
 func (t secretWarnings) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(request)
 	if err == nil && isForSecrets(request.URL.Path) {
@@ -42,7 +41,7 @@ func isForSecrets(path string) bool {
 		return false
 	}
 
-	parts = parts[core+2:]
+	parts = parts[core+2:] // after api/v1
 
 	return parts[0] == "secrets" || (len(parts) > 2 && parts[0] == "namespaces" && parts[2] == "secrets")
 }

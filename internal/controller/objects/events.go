@@ -16,12 +16,12 @@ import (
 // Queue is the work queue of a controller.
 type Queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
-// OnEvent calls wake with the object of each event. For an update, that is the new one.
-func OnEvent(wake func(context.Context, client.Object, Queue)) handler.EventHandler {
+// OnEvent returns a handler that calls handle with the object of each event. For an update, that is the new version.
+func OnEvent(handle func(context.Context, client.Object, Queue)) handler.EventHandler {
 	return handler.Funcs{
-		CreateFunc: func(ctx context.Context, e event.CreateEvent, q Queue) { wake(ctx, e.Object, q) },
-		UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q Queue) { wake(ctx, e.ObjectNew, q) },
-		DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q Queue) { wake(ctx, e.Object, q) },
+		CreateFunc: func(ctx context.Context, e event.CreateEvent, q Queue) { handle(ctx, e.Object, q) },
+		UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q Queue) { handle(ctx, e.ObjectNew, q) },
+		DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q Queue) { handle(ctx, e.Object, q) },
 	}
 }
 

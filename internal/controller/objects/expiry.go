@@ -11,8 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// UnlessExpired makes a write that lets a disruption begin, such as removing a deletion hook. checked is the time of
-// the oldest fact that permits it. It returns expiry.ErrExpired if that is too old, and cancels the write at that age.
+// UnlessExpired calls write, which lets a disruption begin, only while the safety check that permits it is recent.
+// checked is the time of that check's oldest read. It returns expiry.ErrExpired, or cancels write, once that is too
+// old.
 func UnlessExpired(ctx context.Context, c clock.PassiveClock, checked time.Time, write func(context.Context) error) error {
 	now := c.Now()
 	if err := expiry.Check(checked, now); err != nil {

@@ -59,19 +59,20 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 		ctrl.LoggerFrom(ctx).V(4).Info(message)
 	}
 
-	read := time.Now().Add(-state.Age())
+	readAt := time.Now().Add(-state.Age())
 	obstacle = r.obstacle(state, workload.ConnectStorage(ctx, cached, client.ObjectKeyFromObject(cluster)))
 
-	return obstacle, expiry.Age(read, time.Now())
+	return obstacle, expiry.Age(readAt, time.Now())
 }
 
-// ObstacleOfNode is Obstacle for a node whose Machine is gone. It may have had data, so unreadable volumes hold it.
+// ObstacleOfNode is Obstacle for a node whose Machine is gone. It may have had data, so unreadable storage blocks the
+// reset.
 func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
 	machine := &clusterv1.Machine{}
 	machine.Namespace = cluster.Namespace
 	machine.Spec.ClusterName = cluster.Name
 	machine.Status.NodeRef.Name = nodeName
-	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}}
+	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}} // See unreadable.
 
 	return Obstacle(ctx, cached, live, cluster, machine, nodeName)
 }
@@ -128,7 +129,7 @@ func (r *reset) read(ctx context.Context, cached, live client.Reader) (err error
 	return err
 }
 
-// waived reports whether the user has given up the data of the whole node. An etcd restore checks the volumes itself.
+// waived reports whether no check is needed: the user gave up the node's data, or an etcd restore checks the volumes.
 func (r *reset) waived() bool {
 	restoring := controlplane.IsRestoreHold(r.controlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation])
 	discarded := util.IsControlPlaneMachine(r.machine) && (restoring || !r.controlPlane.DeletionTimestamp.IsZero())

@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 )
 
-// Obstacle explains why the deletion of a protected Machine could not complete, or returns "". It also reports whether
-// only the user can remove the cause. It changes nothing.
+// Obstacle explains why storage would keep the deletion of a protected Machine from completing, or returns "".
+// needsUser is true if only the user can remove the cause.
 func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (message string, needsUser bool) {
 	storages, err := Storages(ctx, c, cluster)
 	if err != nil {
@@ -49,7 +49,7 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	}
 
 	verdict := state.Guards(request.Policy).Delete(request)
-	if verdict.MayStart() && state.Cached {
+	if verdict.MayStart() && state.Cached { // Only a fresh state may permit a deletion.
 		verdict = reader.Fresh(ctx, request.Policy.Namespace).Cluster().Guards(request.Policy).Delete(request)
 	}
 
@@ -60,7 +60,7 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	return "", false
 }
 
-// ControlPlaneOf returns an empty object if the Cluster has no TalosControlPlane.
+// ControlPlaneOf returns the Cluster's TalosControlPlane, or an empty object if it has none.
 func ControlPlaneOf(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if ref := cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
@@ -94,7 +94,7 @@ func RequestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage,
 func isGone(machine *clusterv1.Machine) bool {
 	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
 	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason
-	remediated := conditions.IsFalse(machine, clusterv1.MachineHealthCheckSucceededCondition)
+	failedHealthCheck := conditions.IsFalse(machine, clusterv1.MachineHealthCheckSucceededCondition)
 
-	return infrastructureDeleted || (remediated && nodeDeleted && conditions.IsFalse(machine, clusterv1.MachineInfrastructureReadyCondition))
+	return infrastructureDeleted || (failedHealthCheck && nodeDeleted && conditions.IsFalse(machine, clusterv1.MachineInfrastructureReadyCondition))
 }

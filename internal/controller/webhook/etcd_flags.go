@@ -49,7 +49,7 @@ func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field s
 
 	for i := range patches.Items {
 		patch := &patches.Items[i]
-		if !hasEtcdFlags(patch) || !applies(patch) {
+		if !maySetEtcdFlags(patch) || !applies(patch) {
 			continue
 		}
 
@@ -63,8 +63,8 @@ func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field s
 	return warnings
 }
 
-// hasEtcdFlags is a cheap filter that avoids parsing most patches.
-func hasEtcdFlags(patch *bootstrapv1.TalosConfigPatch) bool {
+// maySetEtcdFlags reports whether a patch has the only document kind that can set them, to avoid parsing the others.
+func maySetEtcdFlags(patch *bootstrapv1.TalosConfigPatch) bool {
 	return slices.ContainsFunc(patch.Spec.Documents, func(document machineconfigv1alpha1.Document) bool {
 		return document.Kind == machineconfigv1alpha1.KindConfig
 	})

@@ -3,6 +3,7 @@
 package webhook
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,13 +25,10 @@ func introducedBy(before, after client.Object, old, found []validation.Fault) ([
 		return found, nil
 	}
 
-	was, err := runtime.DefaultUnstructuredConverter.ToUnstructured(before)
-	if err != nil {
-		return nil, fmt.Errorf("compare with the stored object: %w", err)
-	}
+	oldFields, oldErr := runtime.DefaultUnstructuredConverter.ToUnstructured(before)
+	newFields, newErr := runtime.DefaultUnstructuredConverter.ToUnstructured(after)
 
-	is, err := runtime.DefaultUnstructuredConverter.ToUnstructured(after)
-	if err != nil {
+	if err := cmp.Or(oldErr, newErr); err != nil {
 		return nil, fmt.Errorf("compare with the stored object: %w", err)
 	}
 
@@ -47,8 +45,8 @@ func introducedBy(before, after client.Object, old, found []validation.Fault) ([
 	}
 
 	return xslices.Filter(found, func(fault validation.Fault) bool {
-		value := at(is, fault.Field)
-		unchanged := func(oldField string) bool { return equality.Semantic.DeepEqual(at(was, oldField), value) }
+		value := at(newFields, fault.Field)
+		unchanged := func(oldField string) bool { return equality.Semantic.DeepEqual(at(oldFields, oldField), value) }
 
 		return !slices.ContainsFunc(known[identify(fault)], unchanged)
 	}), nil

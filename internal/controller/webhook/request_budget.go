@@ -38,7 +38,7 @@ func NewRequestLimiter() *RequestLimiter {
 	return &RequestLimiter{semaphore.NewWeighted(maxOrdinaryAtOnce), semaphore.NewWeighted(maxLargeAtOnce), readTimeout}
 }
 
-// limit reads a request's body only once it has budget, unless it is canceled, and then within the read timeout.
+// limit wraps a handler so that each request first waits for its share of the budget, and then must be read in time.
 func (r *RequestLimiter) limit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
 		limiter, size := r.of(request)
@@ -97,16 +97,16 @@ const (
 // checkSize rejects an oversized spec before validation. An update may stay oversized if it does not grow, so that
 // objects that predate the limit can be shrunk gradually.
 func checkSize(request admission.Request) *field.Error {
-	now, fault := sizeOf(request.Object.Raw)
+	current, fault := sizeOf(request.Object.Raw)
 	if fault != nil {
 		return fault
 	}
 
-	most := size{maxSpec, maxValues}
+	limit := size{maxSpec, maxValues}
 
-	if len(request.OldObject.Raw) > 0 && (now.bytes > most.bytes || now.values > most.values) {
+	if len(request.OldObject.Raw) > 0 && (current.bytes > limit.bytes || current.values > limit.values) {
 		if before, unreadable := sizeOf(request.OldObject.Raw); unreadable == nil {
-			most = size{max(most.bytes, before.bytes), max(most.values, before.values)}
+			limit = size{max(limit.bytes, before.bytes), max(limit.values, before.values)}
 		}
 	}
 
@@ -118,10 +118,10 @@ func checkSize(request admission.Request) *field.Error {
 	}
 
 	switch {
-	case now.bytes > most.bytes:
-		return tooLong(now.bytes, "bytes", maxSpec)
-	case now.values > most.values:
-		return tooLong(now.values, "values", maxValues)
+	case current.bytes > limit.bytes:
+		return tooLong(current.bytes, "bytes", maxSpec)
+	case current.values > limit.values:
+		return tooLong(current.values, "values", maxValues)
 	default:
 		return nil
 	}

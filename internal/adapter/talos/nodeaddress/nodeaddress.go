@@ -76,16 +76,16 @@ func (s Selector) usable(machine string, address clusterv1.MachineAddress, share
 	host = Canonical(address.Address)
 
 	ip, err := netip.ParseAddr(host)
-	named := err != nil
+	isHostname := err != nil
 
 	switch {
-	case named && IsIPType(address.Type):
+	case isHostname && IsIPType(address.Type):
 		return "", "is not an IP address"
-	case named && len(s.API.CIDRs) > 0:
+	case isHostname && len(s.API.CIDRs) > 0:
 		return "", "is not in spec.talosAPI.cidrs of the TalosClusterConfig"
-	case !named && (ip.IsUnspecified() || ip.IsMulticast() || ip.IsLinkLocalUnicast()):
+	case !isHostname && (ip.IsUnspecified() || ip.IsMulticast() || ip.IsLinkLocalUnicast()):
 		return "", "is not a dialable address"
-	case !named && !inAny(ip, s.API.CIDRs):
+	case !isHostname && !inAny(ip, s.API.CIDRs):
 		return "", "is not in spec.talosAPI.cidrs of the TalosClusterConfig"
 	case host == Canonical(s.Endpoint) && !slices.ContainsFunc(s.API.Endpoints, func(endpoint string) bool { return HostOf(endpoint) == host }):
 		return "", "is the control-plane endpoint (if only this machine uses it, list it in spec.talosAPI.endpoints of the TalosClusterConfig)"
