@@ -51,7 +51,7 @@ type Options struct {
 
 // NewOptions returns the defaults.
 func NewOptions() *Options {
-	options := &Options{Options: *launch.NewOptions("TalosConfigs"), Settle: settle}
+	options := &Options{Options: *launch.NewOptions("TalosConfigs"), Settle: defaultSettle}
 	options.Concurrency = concurrency
 
 	// Concurrency already bounds the requests in flight, and API Priority and Fairness protects the server. These limits
@@ -148,8 +148,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	return patches.SetupWithManager(ctx, mgr, controller.Options{MaxConcurrentReconciles: patchReporters})
 }
 
-// settle is the default for Options.Settle.
-const settle = 5 * time.Second
+const defaultSettle = 5 * time.Second
 
 // patchReporters is small, so that status renders do not take CPU from renders that block machines.
 const patchReporters = 2

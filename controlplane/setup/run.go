@@ -190,8 +190,7 @@ func addFormerMembers(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, op
 	return errors.Join(mgr.Add(reconciler.Talos), reconciler.SetupWithManager(mgr, options))
 }
 
-// addHolding adds the holding reconciler. Its name for this management cluster uses only data that needs no
-// permissions.
+// addHolding adds the holding reconciler. It names this management cluster from data that needs no permissions.
 func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) error {
 	reconciler := &holding.Reconciler{
 		Client: mgr.GetClient(), Clusters: clusters, Recorder: launch.Recorder(mgr, managerName), Name: "the management cluster at " + mgr.GetConfig().Host,

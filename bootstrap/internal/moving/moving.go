@@ -143,8 +143,7 @@ func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, objec
 	return l.write(ctx, key, object)
 }
 
-// write patches the label onto the object, and records the attempt unless it should be retried. Results are as for
-// label.
+// write patches the label onto the object, and records a success or a rejection. Results are as for label.
 func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata) (missingLabel, error) {
 	next := attempt{version: object.ResourceVersion, at: l.clock.Now()}
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil,

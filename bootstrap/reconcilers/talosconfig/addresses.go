@@ -31,8 +31,7 @@ import (
 // +kubebuilder:rbac:groups=ipam.cluster.x-k8s.io,resources=ipaddresses,verbs=get
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs,verbs=patch
 
-// addressDelay returns a requeue delay that grows with the wait, because an exhausted IPAM pool can block many
-// machines.
+// addressDelay returns a requeue delay that grows with the wait: an exhausted IPAM pool can block many machines.
 func addressDelay(waited time.Duration) time.Duration {
 	return min(max(waited/2, time.Second), 30*time.Second)
 }

@@ -142,7 +142,6 @@ func renderBlocker(seen observation) wait {
 	return wait{}
 }
 
-// joinedMessage explains why a lost Secret is harmless.
 const joinedMessage = "the machine has joined and does not read it again"
 
 // decideSecret picks the action for an existing Secret with the TalosConfig's name.
@@ -165,8 +164,7 @@ func decideSecret(seen observation) action {
 			return claim{seen.secret}
 		}
 
-		// A Machine keeps its original bootstrap data. A MachinePool's must stay current for instances that start
-		// later.
+		// A Machine keeps its original bootstrap data. A MachinePool's must stay current for later instances.
 		if seen.owner.machine.Kind == machineconfig.KindMachinePool && renderBlocker(seen) == (wait{}) {
 			return refresh{seen.secret}
 		}

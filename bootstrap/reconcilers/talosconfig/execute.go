@@ -155,6 +155,7 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 	return r.createSecret(ctx, seen, again)
 }
 
+// createSecret renders the config and creates the data Secret. recreated means that an earlier one was deleted.
 func (r *Reconciler) createSecret(ctx context.Context, seen observation, recreated bool) (outcome, error) {
 	// The machine boots from this render, so it must include every input created before it.
 	stale, err := r.Inputs.StaleInput(ctx, seen.config.Namespace)
@@ -223,6 +224,7 @@ func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed,
 	}
 	defer renderSlots.Release(1)
 
+	// Pass a recent config of any machine, whose results the render can reuse.
 	if previous, ok := r.recent.Get().(*machineconfig.Config); ok {
 		in.render.Previous = *previous
 	}

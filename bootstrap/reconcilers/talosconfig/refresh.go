@@ -96,8 +96,7 @@ func isRenderedFrom(secret *corev1.Secret, fingerprint string) bool {
 	return isRendered(secret) && fingerprint != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] == fingerprint
 }
 
-// isRendered reports whether the Secret has a config, a hash and an input fingerprint. A missing config or hash means
-// that it was damaged.
+// isRendered reports whether the Secret has a config, a hash and an input fingerprint, and so is not damaged.
 func isRendered(secret *corev1.Secret) bool {
 	return !isEmpty(secret) && descriptionOf(secret).hash != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] != ""
 }

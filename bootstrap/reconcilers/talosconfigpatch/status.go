@@ -43,6 +43,7 @@ func report(patch *bootstrapv1.TalosConfigPatch, found *findings, unread string,
 	}
 }
 
+// validCondition returns the Valid condition. unread, if set, explains why some machines could not be evaluated.
 func validCondition(found *findings, unread string) metav1.Condition {
 	of := func(status metav1.ConditionStatus, reason string, messages ...string) metav1.Condition {
 		message := prose.JoinNonEmpty("; ", append(messages, unread, found.unrendered())...)
@@ -78,6 +79,7 @@ func (f *findings) unrendered() string {
 		f.groups+f.skipped, f.rendered, f.selected, f.groups)
 }
 
+// effectiveCondition reports whether the patch changes each machine's config. unread is as in validCondition.
 func effectiveCondition(patch *bootstrapv1.TalosConfigPatch, found *findings, unread string, clusters []clusterv1.Cluster) metav1.Condition {
 	of := func(status metav1.ConditionStatus, reason, message string) metav1.Condition {
 		return reporting.Condition(bootstrapv1.TalosConfigPatchEffectiveCondition, status, reason, message)

@@ -149,6 +149,7 @@ func (r *Reconciler) readLease(ctx context.Context, seen *observation) (*disrupt
 	return lease, lease.Prune(ctx, r.Client, r.APIReader)
 }
 
+// deletionOf describes a deleted Machine for the storage planner.
 func (o *observation) deletionOf(machine *clusterv1.Machine, identity nodelookup.Identity) (storage.Deletion, error) {
 	request, err := storageguard.RequestFor(o.cluster, o.storages, machine)
 	request.Drained = !metav1.HasAnnotation(machine.ObjectMeta, preDrainHook)
@@ -235,9 +236,8 @@ func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, deci
 		return nil
 	}
 
-	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node
-	// anyway. Any other error suggests that Longhorn's managers are down, so the status behind the decision may be
-	// stale.
+	// Longhorn can reject every update of a node that is down (longhorn#13494), and schedules no replica there anyway. Any
+	// other error suggests that Longhorn's managers are down, so the status behind the decision may be stale.
 	rejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err)
 	harmless := !p.state.Reachable(request.Node) && (rejected || !p.state.Managed())
 

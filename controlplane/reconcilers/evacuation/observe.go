@@ -146,8 +146,7 @@ func protectedByDefault(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosCon
 	return managed && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
 }
 
-// classify sorts a Machine by the storage hooks that it needs. It skips paused Machines, and deleted ones without
-// hooks.
+// classify sorts a Machine by the storage hooks it needs. It skips paused Machines, and deleted ones without hooks.
 func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, hasData bool) {
 	// A TalosStorage with an invalid selector may be meant for this Machine, so an error counts as governed.
 	governing, err := storage.Select(o.cluster, o.storages, machine.Labels)

@@ -47,6 +47,7 @@ func onStandby(machine *clusterv1.Machine) bool {
 
 func hasFullHooks(machine *clusterv1.Machine) bool { return hasAnyHook(machine) && !onStandby(machine) }
 
+// syncHooks gives each Machine the hooks of its class. A standby hook reads "unchecked" until a search succeeds.
 func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	var errs []error
 

@@ -42,7 +42,7 @@ const (
 	// fastInterval finds a member from before a restore before its etcd has a quorum. One that etcd has removed can never get one.
 	fastInterval, slowInterval = 2 * time.Second, 30 * time.Second
 
-	// quietPeriod is how long a second cluster must be silent to count as ended. With two holders, a virtual IP leads to either.
+	// quietPeriod is how long a second cluster must stay unseen to count as ended. A virtual IP may lead to either.
 	quietPeriod = time.Minute
 )
 
@@ -159,8 +159,7 @@ func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, 
 	return reported
 }
 
-// save drops the forgotten members and stores the report. It retries conflicts itself, or the probe results would be
-// lost.
+// save drops the forgotten members and stores the report. It retries conflicts, so that no probe result is lost.
 func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten []string, report string) error {
 	return clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
 		tcp := &controlplanev1.TalosControlPlane{}

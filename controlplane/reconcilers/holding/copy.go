@@ -59,6 +59,7 @@ func (r *Reconciler) awaitObjection(ctx context.Context, c client.Writer, record
 	return r.Clock.Since(pending.since) >= r.objectionTimeout(), nil
 }
 
+// pauseCopy pauses a copy of the holder's Cluster, with a message that it waits for the holder to object.
 func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 	_, term := holder.LastKnown(cluster)
 

@@ -80,6 +80,7 @@ func isCurrent(o object, conditionType string) bool {
 	return condition != nil && condition.ObservedGeneration == o.GetGeneration()
 }
 
+// clusterCondition returns the control plane's RolledOut condition for its Cluster, unless it is paused or stale.
 func clusterCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 	plan := tcp.Status.Plan
 	condition := metav1.Condition{Type: controlplanev1.RolledOutCondition, Status: metav1.ConditionFalse}

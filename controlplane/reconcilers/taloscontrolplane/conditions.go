@@ -84,6 +84,7 @@ func certificatesCondition(seen *observation) metav1.Condition {
 		return falseCondition(condition, seen.secretsErr.Reason, capitalize(prose.Shorten(seen.secretsErr.Error())))
 	case seen.bundle == nil:
 		return falseCondition(condition, controlplanev1.CertificatesNotCreatedReason, "The cluster's secrets will be created with its first machine config")
+	// This reconcile has not checked the kubeconfig, so keep the result of the last check.
 	case !seen.kubeconfigChecked && slices.Contains(kubeconfigReasons, conditions.GetReason(seen.controlPlane, condition)):
 		return *conditions.Get(seen.controlPlane, condition)
 	case seen.kubeconfigErr != nil:

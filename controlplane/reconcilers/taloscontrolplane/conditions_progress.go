@@ -78,8 +78,7 @@ func withNodeOperations(rollingOut metav1.Condition, seen *observation) metav1.C
 	return trueCondition(rollingOut.Type, controlplanev1.RollingOutReason, prose.JoinNonEmpty("\n", rollingOut.Message, pending))
 }
 
-// withRollout mentions pending nodes in a true Available condition, the only one that clusterctl describe shows by
-// default.
+// withRollout adds the pending nodes to a true Available condition, the only one clusterctl describe shows by default.
 func withRollout(available metav1.Condition, seen *observation) metav1.Condition {
 	if available.Status == metav1.ConditionTrue {
 		available.Message = seen.pendingNodes()
@@ -143,6 +142,7 @@ func scaling(direction string, have, want int, decision controlplane.Decision, t
 	return message + " is blocked because:\n" + strings.Join(blocks, "\n")
 }
 
+// remediatingCondition is true while an unhealthy Machine is marked for remediation by the control plane.
 func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.Decision) metav1.Condition {
 	var waiting, unhealthy []string
 
@@ -174,8 +174,8 @@ func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.D
 	}
 }
 
-// withUpgradePath makes a true UpToDate condition false while the Machine waits for a later hop of the upgrade path. This only
-// changes the status: it does not cause a replacement.
+// withUpgradePath makes a true UpToDate condition false while the Machine waits for a later hop of the upgrade path.
+// This only changes the status: it does not cause a replacement.
 func (o *observation) withUpgradePath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
 	spec := &o.controlPlane.Spec
 

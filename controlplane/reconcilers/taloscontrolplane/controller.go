@@ -168,7 +168,6 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 	return ctrl.Result{RequeueAfter: delay}
 }
 
-// reconcile observes, decides, executes and reports.
 func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (ctrl.Result, error) {
 	seen, err := r.observe(ctx, cluster, tcp)
 	if err != nil {

@@ -22,11 +22,9 @@ const (
 	eventKubeconfigRenewed = "KubeconfigRenewed"
 )
 
-// actionKubeconfig is the action of events about the kubeconfig.
 const actionKubeconfig = "KeepKubeconfig"
 
-// recordAction counts an executed action, and emits an event unless it was successful bookkeeping or must be retried
-// soon.
+// recordAction counts an executed action, and emits an event for a failure or for any action except bookkeeping.
 func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, actErr error) {
 	if _, waits := errors.AsType[*notYetError](actErr); waits || apierrors.IsConflict(actErr) {
 		return

@@ -191,6 +191,7 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 	}
 }
 
+// memberHealth returns the EtcdMemberHealthy condition of the named Machine.
 func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.MachineEtcdMemberHealthyCondition
 	hosted := members.MembersOf(name)
@@ -205,7 +206,7 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, capitalize(members.Problem))
 	case len(hosted) == 0:
 		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, prose.WithCause("The machine has no etcd member", node.Etcd.Problem))
-	case hosted[at].Name == "":
+	case hosted[at].Name == "": // added, but never started
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", hosted[at].ID, hosted[at].Problem, stuckMemberAdvice(node)))
 	case hosted[at].Learner:
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason,

@@ -226,7 +226,6 @@ func (r prober) endpointIsServed(ctx context.Context, seen *observation) bool {
 	return true
 }
 
-// unreachableFor returns how long the node has been unreachable.
 func (v view) unreachableFor(now time.Time) time.Duration {
 	if v.node.Err == nil {
 		return 0
@@ -295,8 +294,8 @@ const (
 	ageToIntervalRatio = 150
 )
 
-// fastProbeInterval returns the shortened probe interval of Machine i, or zero if the normal one applies. A Machine is probed
-// faster while it starts, and while it is deleted and shutting down or released, because it could still join etcd.
+// fastProbeInterval returns the shortened probe interval of Machine i, or zero if the normal one applies. It is
+// shortened while a Machine starts, and while a deleted one is shutting down or released and could still join etcd.
 func (r intervals) fastProbeInterval(seen *observation, i int) time.Duration {
 	m := seen.machines[i].object
 	known := &seen.snapshot.Machines[i]

@@ -48,6 +48,7 @@ func (r actor) createMachine(ctx context.Context, seen *observation, action cont
 	return nil
 }
 
+// createNamed creates the infrastructure machine and the TalosConfig, and then the Machine that refers to both.
 func (r creator) createNamed(ctx context.Context, seen *observation, action controlplane.CreateMachine, name string) error {
 	tcp := seen.controlPlane
 
@@ -254,6 +255,7 @@ func (r actor) setHook(ctx context.Context, seen *observation, name string, on b
 	return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, nil)
 }
 
+// recordMember adds an etcd member ID to the Machine's annotation of the members that it has run.
 func (r actor) recordMember(ctx context.Context, seen *observation, action controlplane.RecordMember) error {
 	m := seen.machine(action.Machine)
 	recorded, err := controlplane.ParseMembers(m.stored.Annotations[controlplanev1.EtcdMembersAnnotation])

@@ -238,6 +238,7 @@ func (r observer) machines(ctx context.Context, tcp *controlplanev1.TalosControl
 	return controlPlane, all, nil
 }
 
+// config returns a Machine's TalosConfig, or nil if it has none or uses another bootstrap provider.
 func (r observer) config(ctx context.Context, machine *clusterv1.Machine) (*bootstrapv1.TalosConfig, error) {
 	if !nodeops.Covers(machine) {
 		return nil, nil

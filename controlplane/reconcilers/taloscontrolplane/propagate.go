@@ -49,6 +49,7 @@ func (r maintainer) propagate(ctx context.Context, seen *observation) error {
 	return errors.Join(errs...)
 }
 
+// propagateTo applies the template's in-place fields to a Machine, its TalosConfig and its infrastructure machine.
 func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machine) error {
 	desired := machineFor(seen.controlPlane, seen.clusterName, m.stored)
 	if record, ok := controlplane.MatchedTemplate(seen.controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef, seen.storedOf(m)); ok {

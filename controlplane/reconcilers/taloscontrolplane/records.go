@@ -82,8 +82,7 @@ var bootstrapNotStartedErrors = []error{
 	talos.ErrNotReady, talos.ErrNotFound, talos.ErrPrecondition, talos.ErrUnsupported,
 }
 
-// bootstrap bootstraps etcd on a Machine, after a live read confirms that the bootstrap record still names that
-// Machine.
+// bootstrap bootstraps etcd on a Machine, after a live read confirms that the bootstrap record still names it.
 func (r actor) bootstrap(ctx context.Context, seen *observation, machine string) error {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.live.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); err != nil {
@@ -125,6 +124,7 @@ type notYetError struct{ error }
 
 func (e *notYetError) Unwrap() error { return e.error }
 
+// leaveEtcd makes a Machine's member leave etcd, and remembers a failure for the next plan.
 func (r actor) leaveEtcd(ctx context.Context, seen *observation, action controlplane.LeaveEtcd) error {
 	m := seen.machine(action.Machine)
 

@@ -35,8 +35,7 @@ type metadataReader struct {
 	metadata *metav1.PartialObjectMetadata
 }
 
-// Get reads the metadata of an unstructured object into r.metadata, and leaves the object empty. Others are read as
-// usual.
+// Get reads an unstructured object's metadata into r.metadata, and leaves the object empty. It passes others through.
 func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
 	whole, ok := object.(*unstructured.Unstructured)
 	if !ok {
@@ -112,6 +111,7 @@ func (r observer) referenced(
 	return metadata, nil
 }
 
+// infrastructure returns the metadata of a Machine's infrastructure machine, or nil if that does not exist.
 func (r observer) infrastructure(ctx context.Context, kinds *kindReads, machine *clusterv1.Machine) (*metav1.PartialObjectMetadata, error) {
 	metadata, err := r.referenced(ctx, kinds, machine.Spec.InfrastructureRef, machine.Namespace)
 	if err != nil {

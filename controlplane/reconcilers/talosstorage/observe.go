@@ -141,8 +141,7 @@ func (r *Reconciler) converged(ctx context.Context, target *clusterv1.Cluster, m
 }
 
 // sameGeneration reports whether a node runs the current generation. A move resets the generation to 1, so any higher
-// running one counts until the next edit. Otherwise, a Machine known only by its bootstrap data would never match
-// again.
+// running one counts until the next edit, or a Machine known only by its bootstrap data would never match again.
 func sameGeneration(running, current int64) bool {
 	return running == current || (current == 1 && running > 1)
 }

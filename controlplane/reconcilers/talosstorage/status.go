@@ -188,6 +188,7 @@ func (s *survey) checkVolumes(c cluster) {
 	}
 }
 
+// ready returns the Ready condition, which is false until each governed Machine runs the spec with its volumes ready.
 func ready(namespace string, spec *bootstrapv1.TalosStorageSpec, clusters []cluster) metav1.Condition {
 	var (
 		governed        int
@@ -238,8 +239,7 @@ func ready(namespace string, spec *bootstrapv1.TalosStorageSpec, clusters []clus
 	return condition
 }
 
-// volumeProblem describes the volumes of spec that are not ready on the node, or returns "". failed means one has
-// failed.
+// volumeProblem describes spec's volumes that are not ready on the node, or returns "". failed means one has failed.
 func (m machine) volumeProblem(spec *bootstrapv1.TalosStorageSpec) (problem string, failed bool) {
 	// A config change whose volume fails is reverted, so only the Machine's recorded failure shows it.
 	if !m.converged {

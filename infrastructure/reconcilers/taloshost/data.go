@@ -40,8 +40,7 @@ func readData(ctx context.Context, live client.Reader, s *scope, justRendered bo
 		return nil, hosts.DataMissing, fmt.Errorf(`read bootstrap data Secret %s: it has no key "value"`, name)
 	}
 
-	// Only a TalosConfig's data can be old: old data is deleted, and config/infrastructure/policy allows that for no
-	// other.
+	// Old data gets deleted, which config/infrastructure/policy allows only for data that a TalosConfig owns.
 	owner := metav1.GetControllerOf(secret)
 	rendered := owner != nil && owner.Kind == "TalosConfig" && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
 

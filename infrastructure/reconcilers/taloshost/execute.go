@@ -70,6 +70,7 @@ func (e executor) execute(ctx context.Context, s *scope, decision hosts.Decision
 	return e.save(ctx, s, decision.After(rejection))
 }
 
+// save stores the record on the host, and removes its finalizer once no TalosHostMachine is left to release it.
 func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error {
 	changed := s.host.DeepCopy()
 

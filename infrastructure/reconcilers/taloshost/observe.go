@@ -84,8 +84,7 @@ func readClaim(ctx context.Context, reader, live client.Reader, s *scope) (claim
 		DrainSkipped: drainSkipped(machine, hostMachine), Teardown: presenceOf(found.cluster) != hosts.Present,
 	}
 
-	// Read the control plane: deleting it as a whole removes no etcd member, and it may list a retained host as a former
-	// one.
+	// Read the control plane: its own deletion removes no etcd member, and it may list this host as a former member.
 	ref := found.cluster.Spec.ControlPlaneRef
 	controlPlaneMachineDeleting := claimant.Machine == hosts.Deleting && util.IsControlPlaneMachine(machine)
 	needsControlPlane := controlPlaneMachineDeleting || s.Record.Phase == infrastructurev1.HostRetained
@@ -126,9 +125,8 @@ func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
 
-// drainSkipped reports whether Cluster API may have skipped the Node's drain although the user did not exclude it, or
-// the Machine is deleted in the foreground. From 1.14 on, Cluster API skips it if the TalosHostMachine was deleted
-// first.
+// drainSkipped reports whether the Machine is deleted in the foreground, or its drain may have been skipped without the
+// user excluding it. From 1.14 on, Cluster API skips the drain if the TalosHostMachine was deleted first.
 func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.TalosHostMachine) bool {
 	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
 	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()
@@ -188,6 +186,7 @@ type prober struct {
 	bundles      *lru.Cache[string, *secrets.Bundle]
 }
 
+// probe queries the host as a node of its cluster if it may be one, and otherwise in maintenance mode.
 func (p prober) probe(ctx context.Context, s *scope) (hosts.Node, *talos.Nodes) {
 	if !s.Record.MayBeNode() {
 		return talos.InspectMaintenance(ctx, s.Spec.AddressInMaintenance()), nil
@@ -205,6 +204,7 @@ func (p prober) probe(ctx context.Context, s *scope) (hosts.Node, *talos.Nodes) 
 	return member, nodes
 }
 
+// probeMember queries the host with its cluster's credentials. It also returns the client, if one was created.
 func (p prober) probeMember(ctx context.Context, s *scope) (hosts.Node, *talos.Nodes) {
 	if presenceOf(s.cluster) == hosts.Missing || s.Claimant.Machine == hosts.Missing {
 		return hosts.Node{Problem: "its Cluster or Machine does not exist"}, nil
@@ -249,8 +249,7 @@ func (p prober) connect(ctx context.Context, s *scope, machine talos.Machine) (*
 	return p.talos.Connect(ctx, readers, s.cluster, bundle, rotation, append(others, machine))
 }
 
-// otherControlPlanes returns the cluster's other control-plane Machines, whose certificate a Talos endpoint may
-// present.
+// otherControlPlanes returns the other control-plane Machines, whose certificates a Talos endpoint may present.
 func (p prober) otherControlPlanes(ctx context.Context, s *scope) ([]talos.Machine, error) {
 	list := &clusterv1.MachineList{}
 	inCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: s.cluster.Name}

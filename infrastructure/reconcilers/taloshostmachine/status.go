@@ -59,8 +59,7 @@ func (s *scope) describeHost(status *infrastructurev1.TalosHostMachineStatus) {
 	}
 }
 
-// readiness returns the Ready status, normally copied from the host. It is empty while the host's status is out of
-// date.
+// readiness returns the Ready status, normally copied from the host. It is empty while the host's status is stale.
 func (s *scope) readiness() hosts.Status {
 	if s.host == nil {
 		return s.problem

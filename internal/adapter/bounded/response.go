@@ -19,8 +19,7 @@ var ErrResponseTooLarge = fmt.Errorf("the response exceeds the limit of %d MiB",
 
 type streamedKey struct{}
 
-// Streamed returns a context whose requests are exempt from MaxResponse, for a caller that keeps little of the
-// response.
+// Streamed returns a context whose requests are exempt from MaxResponse, for callers that keep little of a response.
 func Streamed(ctx context.Context) context.Context {
 	return context.WithValue(ctx, streamedKey{}, true)
 }

@@ -42,6 +42,7 @@ func Open(name string) (*File, error) {
 	return f, nil
 }
 
+// verify checks a snapshot against its trailing checksum. For a copy of a database, it computes the missing one.
 func (f *File) verify() (err error) {
 	hash := sha256.New()
 	if f.size, err = io.Copy(hash, f.file); err != nil {

@@ -24,8 +24,7 @@ func (n *Nodes) Apply(ctx context.Context, machine string, config []byte) error 
 	return n.Revert(ctx, machine, config, time.Time{})
 }
 
-// Revert is Apply for a change that a safety check at the time checked has permitted. It fails if that check has
-// expired.
+// Revert is Apply for a change that a safety check has permitted. It fails if checked, the check's time, is too old.
 func (n *Nodes) Revert(ctx context.Context, machine string, config []byte, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := (Once{Checked: checked}).requireCurrent(s); err != nil {
@@ -36,8 +35,10 @@ func (n *Nodes) Revert(ctx context.Context, machine string, config []byte, check
 	})
 }
 
-// Try applies a config that Talos reverts after the timeout. Call it once: a second call would revert to the tried
-// config.
+// Try applies a config that Talos reverts after the timeout. A second call would make it revert to the tried config.
+//
+// A node that has booted from its disk does not report its persistent config. Passing its active config as previous
+// makes it do so, which lets any manager end try mode early.
 func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte, timeout time.Duration, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := once.claim(ctx, s); err != nil {

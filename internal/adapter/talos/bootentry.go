@@ -78,7 +78,7 @@ func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, erro
 
 // grubDefault infers whether GRUB's default entry is the running image, because GRUB's config is not mounted. An
 // upgrade sets a fallback tag, which Talos deletes when it rolls back by itself, and otherwise once the node is ready.
-// A tag that outlasted the boot thus means no rollback. Source: Talos, machined/revert.go and
+// A tag that outlasted the boot thus means no rollback. Source: Talos, internal/app/machined/revert.go and
 // DropUpgradeFallbackController.
 func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
 	// GRUB adds this argument. Without it, kexec has started the default entry.

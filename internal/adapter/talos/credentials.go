@@ -22,7 +22,7 @@ const (
 	// readerLife is the lifetime of a read-only certificate. Connections are reused for half of it.
 	readerLife = time.Hour
 
-	// adminLife is the lifetime of a privileged certificate. The calls of adminReuse share one, because issuing it costs
+	// adminLife is the lifetime of a privileged certificate. Calls within adminReuse share one, because issuing it costs
 	// as much as a handshake.
 	adminLife  = 10 * time.Minute
 	adminReuse = 10 * time.Second

@@ -51,6 +51,7 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	node.Etcd = view
 }
 
+// queryEtcd reads the status, members and alarms of a running etcd into view and node.
 func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	var (
 		self                             *machineapi.EtcdMemberStatus

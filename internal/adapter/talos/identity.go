@@ -18,8 +18,7 @@ import (
 type proof int
 
 const (
-	// byDialling means that the node responds at the Machine's address with a cluster certificate. A NAT address proves no
-	// more.
+	// byDialling means only that a node of the cluster responds at the Machine's address, as is usual behind NAT.
 	byDialling proof = iota
 
 	// byAddress means that the node reports one of the Machine's addresses.
@@ -108,8 +107,7 @@ func (n *Nodes) ownerOfMember(m *Machine, member etcd.MemberID) string {
 	return ""
 }
 
-// SameUUID reports whether two valid system UUIDs match. Firmware and kernel may order the first three groups
-// differently.
+// SameUUID reports whether two valid system UUIDs match. Firmware and kernel may byte-swap the first three groups.
 func SameUUID(a, b string) bool {
 	one, errOne := uuid.Parse(a)
 	two, errTwo := uuid.Parse(b)

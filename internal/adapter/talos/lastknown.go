@@ -87,8 +87,7 @@ func (k lastKnown) has(route candidate) bool {
 	return slices.ContainsFunc(k.Addresses, func(a clusterv1.MachineAddress) bool { return nodeaddress.Canonical(a.Address) == route.host() })
 }
 
-// verify checks that the responding node is the recorded one: its name or system UUID must match, and neither may
-// differ.
+// verify checks that the node is the recorded one: its name or system UUID must match, and neither may differ.
 func (k lastKnown) verify(f facts) error {
 	sameName := strings.EqualFold(k.NodeName, f.nodeName)
 	sameSystem := SameUUID(k.SystemUUID, f.uuid)

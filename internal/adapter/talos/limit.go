@@ -13,8 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
-// limitStream is a gRPC interceptor that fails a stream above bounded.MaxResponse. A Talos service's log is about 1
-// MiB.
+// limitStream is a gRPC interceptor that fails a stream above bounded.MaxResponse. A service's log is about 1 MiB.
 func limitStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	stream, err := open(ctx, desc, conn, method, options...)

@@ -145,8 +145,7 @@ func (c *maintenanceConnection) describe(ctx context.Context) (hosts.Node, error
 	return node, err
 }
 
-// readVersion reads the Talos version and platform, from resources on Talos 1.12, whose maintenance mode lacks the
-// call.
+// readVersion reads the Talos version and platform. On Talos 1.12, which lacks the call here, it reads resources.
 func (c *maintenanceConnection) readVersion(ctx context.Context, into *hosts.Node) error {
 	response, err := c.machine.Version(ctx, &emptypb.Empty{})
 	for _, message := range response.GetMessages() {

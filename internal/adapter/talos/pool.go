@@ -101,7 +101,7 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 
 	cluster := &Cluster{
 		dial: p.dial, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: issuer,
-		connections: map[string]*connection{}, last: map[string]candidate{}, silences: map[string]silence{},
+		connections: map[string]*connection{}, last: map[string]candidate{}, timeouts: map[string]timedOutObservation{},
 		images: map[string]bootedImage{},
 	}
 	p.clusters[key] = cluster
@@ -159,8 +159,8 @@ type Cluster struct {
 	connections map[string]*connection
 	// last holds each Machine's last working route.
 	last map[string]candidate
-	// silences holds the Machines whose last observation timed out.
-	silences map[string]silence
+	// timeouts holds the Machines whose last observation timed out.
+	timeouts map[string]timedOutObservation
 	// images holds what each Machine has booted.
 	images map[string]bootedImage
 	// concealed holds the values of Conceal.
@@ -234,7 +234,7 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 	}
 
 	maps.DeleteFunc(c.last, func(name string, _ candidate) bool { return machines[name] == nil })
-	maps.DeleteFunc(c.silences, func(name string, _ silence) bool { return machines[name] == nil })
+	maps.DeleteFunc(c.timeouts, func(name string, _ timedOutObservation) bool { return machines[name] == nil })
 	maps.DeleteFunc(c.images, func(name string, _ bootedImage) bool { return machines[name] == nil })
 	c.mu.Unlock()
 

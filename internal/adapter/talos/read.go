@@ -25,8 +25,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// readFacts reads the node's identity and status concurrently. withDetails adds readDetails, which costs four more
-// calls.
+// readFacts reads the node's identity and status concurrently. withDetails adds readDetails, which costs more calls.
 func (s *session) readFacts(ctx context.Context, withDetails bool) (facts, error) {
 	var (
 		f     facts

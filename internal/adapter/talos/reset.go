@@ -96,8 +96,8 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 	})
 }
 
-// StopFormerMember shuts down a node with etcd data without a drain, or with erase resets it. A container is just
-// stopped.
+// StopFormerMember shuts down a node with etcd data without a drain, or resets it if erase is set. A container is only
+// stopped in either case.
 func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		switch {

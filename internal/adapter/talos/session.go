@@ -157,6 +157,7 @@ func mostRelevantError(failures []error) error {
 	return slices.MinFunc(failures, func(a, b error) int { return rank(a) - rank(b) })
 }
 
+// try connects over one route, and returns a session if the responding node is the Machine's.
 func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, asRole role.Role) (*session, error) {
 	conn, err := n.cluster.connect(route.dial, n.behindEndpoints, asRole)
 	if err != nil {

@@ -16,8 +16,7 @@ func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
 	return &sharing, sharing.idle.stop
 }
 
-// refresh rereads the node's status if the session was reused, and verifies its identity again unless the boot ID is
-// the same.
+// refresh rereads the status of a reused session's node, and verifies its identity again if the boot ID differs.
 func (s *session) refresh(ctx context.Context) error {
 	if !s.reused {
 		return nil

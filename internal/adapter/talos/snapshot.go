@@ -55,6 +55,7 @@ func (n *Nodes) Database(ctx context.Context, machine string) io.ReadCloser {
 // chunks is the response to a call for a file or a log.
 type chunks = grpc.ServerStreamingClient[common.Data]
 
+// download streams the chunks of the call that open makes. An error of the call ends the returned reader.
 func (n *Nodes) download(ctx context.Context, machine string, as role.Role, open func(context.Context, *session) (chunks, error)) io.ReadCloser {
 	reader, writer := io.Pipe()
 

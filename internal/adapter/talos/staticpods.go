@@ -131,6 +131,7 @@ func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
 	return pod, nil
 }
 
+// addContainer marks the pod as missing an image, or as crashing, if one container's status shows that.
 func (p *StaticPod) addContainer(container corev1.ContainerStatus) {
 	waiting := cmp.Or(container.State.Waiting, &corev1.ContainerStateWaiting{})
 	p.ImageMissing = p.ImageMissing || strings.Contains(waiting.Reason, "Image")
@@ -195,8 +196,7 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	return nil
 }
 
-// staticPodSpecs reads the static pods. Talos 1.15 and later show their flags only to admins, so it retries with that
-// role.
+// staticPodSpecs reads the static pods, retrying as admin: from Talos 1.15 on, only that role can see their flags.
 func (s *session) staticPodSpecs(ctx context.Context) ([]*k8s.StaticPod, error) {
 	pods, err := readAll[*k8s.StaticPod](ctx, s)
 	if s.role == admin || !errors.Is(err, ErrRefused) {

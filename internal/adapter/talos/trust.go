@@ -18,8 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// Trust reads, over new connections, which certificates each node currently trusts as the cluster's Talos or Kubernetes
-// CA.
+// Trust reads, over new connections, which certificates each node trusts as the given CA, by Machine name.
 func (n *Nodes) Trust(ctx context.Context, ca secrets.CA) map[string]carotation.Trust {
 	names := n.Machines()
 	results := make([]carotation.Trust, len(names))

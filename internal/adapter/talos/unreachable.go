@@ -14,8 +14,7 @@ import (
 // lets a high-latency node be detected when it returns.
 const fullTimeoutInterval = 30 * time.Second
 
-// silence records a timed-out observation.
-type silence struct {
+type timedOutObservation struct {
 	since time.Time
 	node  Node
 }
@@ -25,7 +24,7 @@ func (c *Cluster) recentTimeout(machine string) (Node, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	last, ok := c.silences[machine]
+	last, ok := c.timeouts[machine]
 	if !ok || !c.clock.Now().Before(last.since.Add(fullTimeoutInterval)) {
 		return Node{}, false
 	}
@@ -39,9 +38,9 @@ func (c *Cluster) recordDuration(machine string, node Node, took time.Duration) 
 	defer c.mu.Unlock()
 
 	if took > stagger && (errors.Is(node.Err, ErrUnreachable) || errors.Is(node.Err, ErrSlow)) {
-		c.silences[machine] = silence{c.clock.Now(), node}
+		c.timeouts[machine] = timedOutObservation{c.clock.Now(), node}
 	} else {
-		delete(c.silences, machine)
+		delete(c.timeouts, machine)
 	}
 }
 

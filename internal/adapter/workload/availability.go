@@ -157,16 +157,14 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 	return outage, err
 }
 
-// updated reports whether a workload was edited or already rolling out, which explains replaced pods without the
-// operation.
+// updated reports whether a workload was edited or already rolling out, which by itself explains replaced pods.
 func updated(w nodeops.Workload, found controller) bool {
 	edited := w.Generation != 0 && w.Generation != found.generation
 
 	return edited || w.Updating
 }
 
-// operatorOutage checks if an operator has replaced a Pod that ended. It never sets Blamed: the operator may want
-// fewer.
+// operatorOutage checks that an operator has replaced an ended Pod. It never sets Blamed: fewer pods may be wanted.
 func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
 	found, err := readController(ctx, a.Client, w)
 	if err != nil || found.available >= w.Available {

@@ -49,8 +49,7 @@ const (
 
 func (r CanaryRun) jobName(role string) string { return r.Name + "-" + role }
 
-// CheckCanaryCanRun returns an error if no pod could start on a Node, because it is not ready or no scheduler is
-// elected.
+// CheckCanaryCanRun returns an error if no pod can start on a Node: it is not ready, or no scheduler is elected.
 func CheckCanaryCanRun(ctx context.Context, c kubernetes.Interface, name string) error {
 	switch node, err := c.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); {
 	case err != nil:

@@ -74,8 +74,7 @@ func (r CanaryRun) job(role string, pod corev1.PodSpec) *batchv1.Job {
 	}
 }
 
-// onNode returns an affinity for the Node. Unlike nodeName, that does not bypass the scheduler, which is under test
-// too.
+// onNode returns an affinity for the Node. Setting nodeName would bypass the scheduler, which is under test too.
 func (r CanaryRun) onNode() *corev1.Affinity {
 	name := corev1.NodeSelectorRequirement{Key: metav1.ObjectNameField, Operator: corev1.NodeSelectorOpIn, Values: []string{r.Node}}
 

@@ -100,8 +100,7 @@ func daemonSetController(d *appsv1.DaemonSet) controller {
 	}
 }
 
-// readController reads a workload's controller, or returns the zero value if none exists. A bare Pod gets only
-// available.
+// readController returns a workload's controller, or the zero value if it has none. For a Pod, it sets only available.
 func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workload) (found controller, err error) {
 	switch apps := c.AppsV1(); w.Kind {
 	case nodeops.KindPod:

@@ -146,8 +146,7 @@ func (d *Drain) Evict(ctx context.Context, pending Pending) error {
 	return nil
 }
 
-// helper returns kubectl's drain helper, set to skip DaemonSet pods, static pods, and terminating pods on an unready
-// Node.
+// helper returns kubectl's drain helper. It skips DaemonSet and static pods, and terminating ones on an unready Node.
 func (d *Drain) helper(ctx context.Context) *drain.Helper {
 	helper := &drain.Helper{
 		Ctx: ctx, Client: d.Client, Out: io.Discard, ErrOut: io.Discard,

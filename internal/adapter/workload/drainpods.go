@@ -98,8 +98,7 @@ func (d *Drain) keeps(pod *corev1.Pod) bool {
 	})
 }
 
-// servesVolumes reports whether a pod is a Longhorn pod that volumes need to detach, which only the storage drain
-// evicts.
+// servesVolumes reports whether volumes need this Longhorn pod to detach, so that only the storage drain evicts it.
 func (d *Drain) servesVolumes(pod *corev1.Pod) bool {
 	return pod.Namespace == d.StorageNamespace && !isShareManager(pod)
 }

@@ -46,6 +46,7 @@ type attachment struct {
 	inUse bool
 }
 
+// attachments returns the volumes that are attached to the Node, and whether a pod there still uses each.
 func (d *Drain) attachments(ctx context.Context) ([]attachment, error) {
 	list, err := bounded.List(ctx, d.Client.StorageV1().VolumeAttachments().List, metav1.ListOptions{})
 	if err != nil {

@@ -32,8 +32,7 @@ func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev
 	return nodeops.Blocker{}
 }
 
-// checkGate evaluates a gate on its objects page by page. It cannot use bounded.List, which drops fields a gate may
-// use.
+// checkGate evaluates a gate on its objects page by page. bounded.List would drop fields that the gate may use.
 func checkGate(ctx context.Context, reader client.Reader, gate controlplanev1.Gate) (nodeops.Blocker, error) {
 	ref := gate.Object
 

@@ -76,8 +76,7 @@ func (h HookJob) Start(ctx context.Context, node string, kind nodeops.Kind) erro
 	return nil
 }
 
-// setVariables prepends variables to each container's env, so that the rest can refer to them, replacing any of that
-// name.
+// setVariables sets the variables in each container. They come first, so that the others can refer to them.
 func setVariables(containers []corev1.Container, variables []corev1.EnvVar) {
 	replaced := func(existing corev1.EnvVar) bool {
 		return slices.ContainsFunc(variables, func(variable corev1.EnvVar) bool { return variable.Name == existing.Name })

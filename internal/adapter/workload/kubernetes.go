@@ -73,8 +73,8 @@ func RemovedAPIsAt(ctx context.Context, config *rest.Config, removes func(minor 
 	return RemovedAPIs(ctx, clientset, removes)
 }
 
-// RemovedAPIs lists the APIs that clients have used since the API server started, and whose removal release removes
-// selects.
+// RemovedAPIs lists the deprecated APIs that clients have requested since the API server started. removes selects them
+// by the Kubernetes minor version that removes them.
 func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor uint64) bool) ([]string, error) {
 	const family = "apiserver_requested_deprecated_apis"
 

@@ -60,6 +60,7 @@ func FindOverwritten(ctx context.Context, c client.Client, objects []map[string]
 	return found, nil
 }
 
+// createdByTalos reports whether Talos may have created the object at or after since, allowing for clock skew.
 func createdByTalos(object *unstructured.Unstructured, since time.Time) bool {
 	unmanaged := len(object.GetManagedFields()) == 0 // Applying only a name, as for a Namespace, records no manager.
 

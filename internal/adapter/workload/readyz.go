@@ -112,8 +112,7 @@ func getReadyz(ctx context.Context, send func(*http.Request) (*http.Response, er
 	return "", nil
 }
 
-// unpooledTransport opens a connection per request, because a firewall change spares established ones. proxy may be
-// nil.
+// unpooledTransport opens a connection per request, because a firewall lets established ones pass. proxy may be nil.
 func unpooledTransport(config *rest.Config, proxy func(*http.Request) (*url.URL, error)) (http.RoundTripper, error) {
 	tlsConfig, err := rest.TLSConfigFor(config)
 	if err != nil {

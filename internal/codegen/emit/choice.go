@@ -18,8 +18,7 @@ func choiceMarkers(s *model.Struct) []string {
 	return xslices.Map(fields, func(f *model.Field) string { return secretRule(choiceRule(f.JSON, f.Choice), f.Choice.Message) })
 }
 
-// choiceRule returns a CEL rule that allows the field only if the discriminator selects a type, and only with that
-// type's fields.
+// choiceRule returns a CEL rule that allows the field only with the subfields of the type that c.By selects.
 func choiceRule(field string, c *model.Choice) string {
 	var (
 		names []string

@@ -33,8 +33,7 @@ func fieldMarkers(f *model.Field) []string {
 	}
 
 	if f.Refusal != "" {
-		// The rule "false" rejects every value at no CEL cost. The error already includes the field path, so strip it from
-		// the message.
+		// The rule "false" rejects every value at no CEL cost. Strip the field name, which the error already has.
 		_, why, _ := strings.Cut(f.Refusal, ": ")
 
 		return append(out, secretRule("false", why))

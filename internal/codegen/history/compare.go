@@ -122,6 +122,7 @@ func (c *comparison) compareReleases(before, next *Release) {
 	}
 }
 
+// compareDocuments records the fields and values that a kind gains in the next release, and fails for any it loses.
 func (c *comparison) compareDocuments(kind string, old, now Document, before, next *Release) {
 	for _, pointer := range slices.Sorted(maps.Keys(old)) {
 		if _, kept := now[pointer]; !kept {

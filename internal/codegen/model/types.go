@@ -54,6 +54,7 @@ func (b *builder) listOf(t *types.Slice, key, at string) (Type, bool) {
 	return Type{Shape: List, Elem: &elem}, ok
 }
 
+// namedType is typeOf for a named type. Anything but a plain struct needs a table row that says how it is encoded.
 func (b *builder) namedType(named *types.Named, key, at string) (Type, bool) {
 	source := b.rows.shortType(named)
 

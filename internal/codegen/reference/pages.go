@@ -144,6 +144,7 @@ func Pages(in Input) (map[string][]byte, error) {
 	return pages, errors.Join(append(errs, unknownExamples(in)...)...)
 }
 
+// chaptersOf sorts the kinds' pages into chapters. It also returns the structs that get pages of their own.
 func chaptersOf(in Input) ([]group, map[string]*model.Struct) {
 	chapters := slices.Clone(groups)
 
@@ -189,7 +190,6 @@ func (in Input) later(kind string) bool {
 	return slices.ContainsFunc(in.Later, func(row model.DecidedKind) bool { return row.Kind == kind })
 }
 
-// wantRow is a row of the "I want to" table.
 type wantRow struct{ To, Now, Before string }
 
 // wantRows builds the table rows, with recommendations for the newest format and for older ones.

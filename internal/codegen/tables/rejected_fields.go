@@ -8,8 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// refusals lists the fields that no patch may set. Each message starts with the user-facing field name and gives the
-// alternative.
+// refusals lists the fields that no patch may set. Each message names the field, and then the alternative.
 func refusals() []model.Refusal {
 	return slices.Concat(clusterSecrets(), identityFields(), upstreamRefusals())
 }

@@ -104,6 +104,7 @@ func (k *Keeper) Create(ctx context.Context, cluster *clusterv1.Cluster, config 
 	return created.(*corev1.Secret), nil
 }
 
+// createBundle generates or copies the bundle and creates its Secret. It returns an existing Secret unchanged.
 func (k *Keeper) createBundle(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
 	// Another worker or process may have created a bundle that is not cached yet.

@@ -47,8 +47,7 @@ func kubernetesSecrets(ctx context.Context, read reader, cluster *clusterv1.Clus
 	return ca, kubeconfig, err
 }
 
-// KubeconfigIsDue reports whether <cluster>-ca or the kubeconfig is missing or not yet updated for the rotation's
-// phase.
+// KubeconfigIsDue reports whether <cluster>-ca or the kubeconfig is missing or lags behind the rotation's phase.
 func (k *Keeper) KubeconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, rotation secrets.CARotation) (bool, error) {
 	ca, kubeconfig, err := kubernetesSecrets(ctx, k.cached, cluster)
 	if kubeconfig == nil || err != nil {

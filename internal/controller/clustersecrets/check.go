@@ -54,6 +54,7 @@ func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *
 	return bundle != nil, faults, nil
 }
 
+// checkExisting checks a bundle and its derived Secrets. It returns one error for each check, nil if that passed.
 func (k *Keeper) checkExisting(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret,
 ) []error {

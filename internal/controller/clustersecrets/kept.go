@@ -41,8 +41,7 @@ func KeepAfterDeletion(ctx context.Context, c client.Client, cluster *clusterv1.
 	return nil
 }
 
-// keptError explains that a Secret was kept from an earlier Cluster, and how to restore that cluster or start a new
-// one.
+// keptError explains that a Secret was kept from an earlier Cluster, and how to restore that or start a new one.
 func keptError(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
 	purpose := "retained hosts"
 	remedy := "adopt them, or restore a snapshot with " + prose.Command("etcd", "restore", "FILE", "--cluster", cluster.Name, "-n", cluster.Namespace)

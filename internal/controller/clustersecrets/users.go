@@ -51,8 +51,7 @@ func (k *Keeper) bundleUser(ctx context.Context, cluster *clusterv1.Cluster) (st
 	return k.dataSecretUser(ctx, cluster)
 }
 
-// dataSecretUser names a TalosConfig of the cluster whose data Secret exists, or returns "". Status may be lost, so it
-// is not used.
+// dataSecretUser names a TalosConfig of the cluster whose data Secret exists. It ignores status, which can be lost.
 func (k *Keeper) dataSecretUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	list := &corev1.SecretList{}
 

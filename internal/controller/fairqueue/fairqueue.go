@@ -61,6 +61,7 @@ func (q *queue) GetWithPriority() (reconcile.Request, int, bool) {
 	}
 }
 
+// admit reports whether the request may run now. If not, it moves it from the queue to its namespace's backlog.
 func (q *queue) admit(request reconcile.Request, priority int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

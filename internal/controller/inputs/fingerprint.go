@@ -88,6 +88,7 @@ func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version,
 	return state.sum()
 }
 
+// facts collects the versions of all cached inputs. Selection errors become part of the result, and do not fail it.
 func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	state := facts{
 		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, seen.Cluster.Spec.ControlPlaneEndpoint, seen.Cluster.Spec.ClusterNetwork},

@@ -195,8 +195,7 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	return subjects, nil
 }
 
-// newestControlPlaneVersions returns the newest valid version of each Cluster's control-plane Machines, by Cluster
-// name.
+// newestControlPlaneVersions returns the newest valid control-plane Machine version of each Cluster, by name.
 func newestControlPlaneVersions(machines []clusterv1.Machine) map[string]version.Kubernetes {
 	newest := map[string]version.Kubernetes{}
 

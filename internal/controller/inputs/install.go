@@ -72,8 +72,7 @@ func (o Observed) inUse(joined []Member) map[machineconfig.ObjectKey]bool {
 	return inUse
 }
 
-// runningInputs returns the inputs of the config that the node runs: those on its Machine, or else its bootstrap
-// data's.
+// runningInputs returns the inputs of the node's config, as recorded on its Machine or else for its bootstrap data.
 func (m Member) runningInputs() []bootstrapv1.RenderedInput {
 	var running []bootstrapv1.RenderedInput
 

@@ -65,8 +65,7 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 	return obstacle, expiry.Age(readAt, time.Now())
 }
 
-// ObstacleOfNode is Obstacle for a node whose Machine is gone. It may have had data, so unreadable storage blocks the
-// reset.
+// ObstacleOfNode is Obstacle for a node whose Machine is gone. It may have had data, so unreadable storage blocks it.
 func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
 	machine := &clusterv1.Machine{}
 	machine.Namespace = cluster.Namespace
@@ -139,6 +138,7 @@ func (r *reset) waived() bool {
 	return discarded || unprotected || (skipsLonghorn && len(checks.Enforced(r.controlPlane).OfDeletions()) == 0)
 }
 
+// obstacle returns why erasing the node now would put a volume at risk, or "".
 func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	policy := storage.PolicyOf(r.governing)
 	if policy.Delete.Strategy == bootstrapv1.StorageStrategyNone {

@@ -42,8 +42,7 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	source := reader.Source(ctx)
 	state := reader.Cached(ctx, request.Policy.Namespace).Cluster().With(checks.Enforced(tcp).Open(source, time.Now()), source)
 
-	// The deletion hooks check again. Let a Machine without a known Node pass, so that it stays replaceable in an
-	// outage.
+	// Let a Machine without a known Node pass, so that it stays replaceable in an outage. Its hooks check again.
 	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {
 		return "", false
 	}
