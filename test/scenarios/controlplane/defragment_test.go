@@ -40,8 +40,13 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 	kubernetes := s.Workload()
 	s.Watch.Pause(invariants.Quorum)
 
+	// The names make the API server delete the ConfigMaps in the order of their creation. In any other order, a compaction
+	// in the middle of the deletion would copy most pages of the database, which can grow its file beyond the quota.
+	created := 0
 	create := func(kibibytes int) error {
-		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, GenerateName: "filler-", Labels: map[string]string{"filler": ""}}}
+		created++
+		name := fmt.Sprintf("filler-%05d", created)
+		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{"filler": ""}}}
 		object.Data = map[string]string{"text": strings.Repeat("x", kibibytes<<10)}
 
 		return kubernetes.Create(s.Ctx, object)
@@ -80,8 +85,11 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 	})
 
 	s.Step("with allowDowntime, no write fails", func() {
-		configure(controlplanev1.AutomaticDefragmentation, true)
+		// Downtime is allowed only once all is compacted. Defragmenting earlier would keep a part of the deleted data.
 		createAndDelete(quota * 3 / 4)
+		s.Expect(size()).To(BeNumerically(">", quota*3/4))
+
+		configure(controlplanev1.AutomaticDefragmentation, true)
 		s.Eventually(size).Should(BeNumerically("<", quota/2))
 		s.Expect(create(1000)).To(Succeed())
 	})
