@@ -18,13 +18,13 @@ func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 			"Once the first node of a pool has passed an Immediate change, the others are checked only once. So is a change to only labels, annotations or logging.")
 	set.DurationVar(&timing.Stability, "operation-stability-period", timing.Stability,
 		"How long a control-plane node must stay healthy, without a restart, after a reboot or a change that is not Immediate.")
-	set.DurationVar(&timing.Grace, "operation-call-grace-period", timing.Grace,
+	set.DurationVar(&timing.CallGrace, "operation-call-grace-period", timing.CallGrace,
 		"How long a call may take to reach a node before it is considered lost.")
 	set.DurationVar(&timing.TryTimeout, "operation-try-timeout", timing.TryTimeout,
 		"Timeout after which Talos reverts an unconfirmed Immediate change, or an unconfirmed Try change on a worker.")
 	set.DurationVar(&timing.RestartTimeout, "operation-restart-timeout", timing.RestartTimeout,
 		"Timeout after which Talos reverts an unconfirmed live change that may restart the kubelet or a control-plane component.")
-	set.DurationVar(&timing.Backoff, "operation-retry-delay", timing.Backoff,
+	set.DurationVar(&timing.RetryDelay, "operation-retry-delay", timing.RetryDelay,
 		"Delay before a postponed node operation is retried.")
 	set.DurationVar(&timing.Watch, "operation-watch-period", timing.Watch,
 		"How long the cluster is monitored after a config change reaches the last node. A failure in this period takes the change back. "+
@@ -63,10 +63,10 @@ func validateTiming(timing nodeops.Timing) error {
 
 	atLeast("settle-period", timing.Settle, 100*time.Millisecond, "")
 	atLeast("stability-period", timing.Stability, timing.Settle, ", the settle period")
-	atLeast("call-grace-period", timing.Grace, time.Second, "")
-	atLeast("try-timeout", timing.TryTimeout, timing.Settle+2*timing.Grace, toConfirm)
-	atLeast("restart-timeout", timing.RestartTimeout, timing.Stability+2*timing.Grace, toConfirm)
-	atLeast("retry-delay", timing.Backoff, time.Second, "")
+	atLeast("call-grace-period", timing.CallGrace, time.Second, "")
+	atLeast("try-timeout", timing.TryTimeout, timing.Settle+2*timing.CallGrace, toConfirm)
+	atLeast("restart-timeout", timing.RestartTimeout, timing.Stability+2*timing.CallGrace, toConfirm)
+	atLeast("retry-delay", timing.RetryDelay, time.Second, "")
 	atLeast("failure-period", timing.Tolerance, time.Second, "")
 	atLeast("watch-period", timing.Watch, 3*timing.Tolerance, ", the time in which a node counts as failed")
 

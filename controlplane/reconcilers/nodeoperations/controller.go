@@ -76,8 +76,8 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace, specChanged).
 		Watches(&bootstrapv1.TalosStorage{}, namespace, specChanged).
 		Watches(&clusterv1.MachineDrainRule{}, namespace, specChanged).
-		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindSecret)).
-		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindConfigMap)).
+		WatchesRawSource(r.watchReferenced(&shared.Memories, machineconfig.KindSecret)).
+		WatchesRawSource(r.watchReferenced(&shared.Memories, machineconfig.KindConfigMap)).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(schedulerName, requestForObject)). // no work starts until the workload cluster is connected
 		WatchesRawSource(&shared.SchedulerTrigger).
 		Complete(scheduler.New(shared, r.Dependencies, reader, tasks))
@@ -134,8 +134,8 @@ func sameNode(a, b *clusterv1.Machine) bool {
 	return sameIdentity && sameBoot && sameReadiness
 }
 
-// referenced watches the Secrets or ConfigMaps that configs are rendered from.
-func (r *Reconciler) referenced(memories *scope.Memories, kind string) source.Source {
+// watchReferenced has the scheduler reassess a Cluster when a Secret or ConfigMap (kind) that its configs use changes.
+func (r *Reconciler) watchReferenced(memories *scope.Memories, kind string) source.Source {
 	var object client.Object = &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}}
 
 	return source.Kind(r.Metadata, object, handler.EnqueueRequestsFromMapFunc(func(_ context.Context, changed client.Object) []reconcile.Request {

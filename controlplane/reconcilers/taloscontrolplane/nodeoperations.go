@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so
-// that upgrading Ichor reboots nothing.
+// activate enables node operations for a new cluster, before its first Machine. It leaves an existing cluster to the
+// user, even one that has lost its Machines (etcd-lost), so that upgrading Ichor reboots nothing.
 func (r actor) activate(ctx context.Context, seen *observation) error {
 	meta := seen.controlPlane.ObjectMeta
 	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
@@ -47,7 +47,7 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 
 	for i := range seen.snapshot.Machines {
 		if m := &seen.snapshot.Machines[i]; len(m.Differences) > 0 && seen.controlPlane.NodeOperationsEnabled() && slices.Contains(seen.operations.Unapplied, m.Name) {
-			m.Differences[0].InPlace = false
+			m.Differences[0].InPlace = false // one such difference suffices
 		}
 	}
 
@@ -64,7 +64,7 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 	return nil
 }
 
-// joinProblem reports a bootVersion whose etcd is too old for the cluster's data.
+// joinProblem returns why a new control-plane Machine could not join, or "": its boot image has too old an etcd.
 func joinProblem(seen *observation, config *bootstrapv1.TalosClusterConfig) string {
 	settings, _ := machineconfig.TalosFor(config, labelsFor(seen.controlPlane, seen.clusterName))
 
@@ -109,14 +109,14 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 		tcp.Status.Nodes = controlplanev1.NodesStatus{TalosVersion: summary.TalosVersion, Progress: fmt.Sprintf("%d/%d", summary.UpToDate, summary.Total)}
 	}
 
-	idle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
+	controlPlaneIdle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
 	explainedByOperation := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
 		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
 
 	// A replacement that waits for its window is reported only if the nodes merely wait too.
-	idle = idle || (reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait)
+	controlPlaneIdle = controlPlaneIdle || (reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait)
 
-	if condition.Status != metav1.ConditionFalse || (!idle && !explainedByOperation) {
+	if condition.Status != metav1.ConditionFalse || (!controlPlaneIdle && !explainedByOperation) {
 		return decision
 	}
 

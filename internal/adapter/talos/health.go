@@ -229,7 +229,7 @@ func (n Node) podCheck(component string) health.Check {
 	case pod.Ended:
 		check.Problem = component + " has failed: " + pod.Problem
 		check.Severity = health.Crashing
-		check.Ended = true
+		check.PodRejected = true
 	case pod.lastError != "":
 		check.Problem = component + " keeps exiting: " + pod.lastError
 		check.Severity = health.Restarting

@@ -25,7 +25,7 @@ func TestStaticPodThatTheKubeletHasEndedFailsAtOnce(t *testing.T) {
 
 	rejected := checkWith(map[string]any{"phase": "Failed", "reason": "OutOfcpu", "message": "Pod was rejected"})
 	g.Expect(rejected.Severity).To(Equal(health.Crashing))
-	g.Expect(rejected.Ended).To(BeTrue())
+	g.Expect(rejected.PodRejected).To(BeTrue())
 	g.Expect(rejected.Problem).To(Equal("kube-scheduler has failed: its kubelet has ended it (OutOfcpu): Pod was rejected"))
 
 	replaced := checkWith(map[string]any{"phase": "Failed"})

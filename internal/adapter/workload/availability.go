@@ -152,7 +152,7 @@ func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode [
 	}
 
 	outage, err := a.controllerOutage(ctx, w, found, onNode)
-	outage.Blamed = outage.Blamed && !updated(w, found)
+	outage.MayBeFromOperation = outage.MayBeFromOperation && !updated(w, found)
 
 	return outage, err
 }
@@ -177,7 +177,7 @@ func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (n
 // outageOnNode explains why none of the pods serves. It describes a pod that may still start, if there is one, and
 // otherwise one that has ended or cannot be scheduled, which makes the outage Stalled.
 func (a Availability) outageOnNode(pods []*corev1.Pod) nodeops.Outage {
-	outage := nodeops.Outage{Cause: "it has no Pod on the node", Blamed: true, Stalled: true}
+	outage := nodeops.Outage{Cause: "it has no Pod on the node", MayBeFromOperation: true, Stalled: true}
 
 	for _, pod := range pods {
 		if outage.Stalled && !a.available(pod) {
@@ -219,7 +219,7 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	case len(missing) > 0:
 		return a.replicaOutage(ctx, w, found, missing)
 	case found.created < found.desired:
-		return nodeops.Outage{Cause: "its controller has not replaced a Pod", Blamed: true}, nil
+		return nodeops.Outage{Cause: "its controller has not replaced a Pod", MayBeFromOperation: true}, nil
 	default:
 		return nodeops.Outage{Cause: "a Pod on another node is not ready"}, nil
 	}
@@ -234,7 +234,7 @@ func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, fou
 	}
 
 	replacements, err := found.pods(ctx, a.Client, w.Namespace, "", func(pod *corev1.Pod) bool { return a.available(pod) && pod.CreationTimestamp.Unix() >= w.Seen })
-	outage.Blamed = len(replacements) < int(w.OnNode)
+	outage.MayBeFromOperation = len(replacements) < int(w.OnNode)
 
 	return outage, err
 }

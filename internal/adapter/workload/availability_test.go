@@ -133,7 +133,7 @@ func (w *workloads) availability() Availability {
 func describeOutages(outages nodeops.Outages) string {
 	var lines []string
 	for _, o := range outages {
-		lines = append(lines, fmt.Sprintf("%s: %s%s%s", o.Name, o.Cause, map[bool]string{true: ", blamed"}[o.Blamed], map[bool]string{true: ", stalled"}[o.Stalled]))
+		lines = append(lines, fmt.Sprintf("%s: %s%s%s", o.Name, o.Cause, map[bool]string{true: ", blamed"}[o.MayBeFromOperation], map[bool]string{true: ", stalled"}[o.Stalled]))
 	}
 
 	return strings.Join(lines, "; ")

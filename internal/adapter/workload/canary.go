@@ -188,9 +188,9 @@ func (r CanaryRun) Observe(ctx context.Context) (nodeops.Canary, error) {
 
 	hasMainJob := slices.ContainsFunc(jobs.Items, func(job batchv1.Job) bool { return job.Name == r.jobName(roleMain) })
 
-	seen := nodeops.Canary{Exists: len(jobs.Items) > 0, Incomplete: !hasMainJob, StorageClass: r.StorageClass}
+	seen := nodeops.Canary{Exists: len(jobs.Items) > 0, AwaitsPeerPod: !hasMainJob, StorageClass: r.StorageClass}
 	if !seen.Exists {
-		seen.Unreleased, err = r.unreleased(ctx)
+		seen.VolumeProblem, err = r.unreleased(ctx)
 
 		return seen, err
 	}

@@ -85,7 +85,7 @@ func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, foun
 
 	switch {
 	case len(failing) > int(w.Unavailable): // kstatus counts a pod as available between two crashes.
-		return nodeops.Outage{Cause: describePod(&failing[0]), Blamed: true}, nil
+		return nodeops.Outage{Cause: describePod(&failing[0]), MayBeFromOperation: true}, nil
 	case rollout.Status == status.CurrentStatus:
 		return nodeops.Outage{}, nil
 	case found.observedGeneration < found.generation:
@@ -94,7 +94,7 @@ func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, foun
 		return nodeops.Outage{}, nil
 	default:
 		// An update that works for most of its pods is only slow.
-		return nodeops.Outage{Cause: "its update has not finished (" + rollout.Message + ")", Blamed: newlyUnavailable > updatedAvailable}, nil
+		return nodeops.Outage{Cause: "its update has not finished (" + rollout.Message + ")", MayBeFromOperation: newlyUnavailable > updatedAvailable}, nil
 	}
 }
 

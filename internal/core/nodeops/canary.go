@@ -56,7 +56,7 @@ type Proof struct {
 	Signature    Signature
 }
 
-// ProofOf builds the Proof key for a node's pool and a change. It does not check the node's health.
+// ProofOf returns the map key under which it is recorded that a node of this pool has been healthy with a change.
 func ProofOf(controlPlane bool, settings *Settings, signature Signature) Proof {
 	if controlPlane {
 		return Proof{ControlPlane: true, Signature: signature}
@@ -73,22 +73,22 @@ type CanaryRecord struct {
 	// Runs counts the runs that have ended, including the one before the change.
 	Runs int `json:"runs,omitempty"`
 
-	// Worked names the checks that passed before the change. StorageClass is set if the volume is among them.
-	Worked       []string `json:"worked,omitempty"`
+	// PassedBefore names the checks that passed before the change. StorageClass is set if the volume is among them.
+	PassedBefore []string `json:"worked,omitempty"`
 	StorageClass string   `json:"storageClass,omitempty"`
 
 	// Result is set from the end of a run until its objects are gone.
 	Result []CanaryCheck `json:"result,omitempty"`
 
-	// Cause is the problem that the first failed run after the change has found, and Lost names the check that failed.
-	Cause string `json:"cause,omitempty"`
-	Lost  string `json:"lost,omitempty"`
+	// Cause is the problem that the first failed run after the change has found, and FailedCheck names the check that failed.
+	Cause       string `json:"cause,omitempty"`
+	FailedCheck string `json:"lost,omitempty"`
 }
 
 // Wanted reports whether the operation is to run the canary pod again.
 func (c *CanaryRecord) Wanted() bool { return !c.Started.IsZero() }
 
-// CanaryName returns the name of the current run, with which the names of its Jobs begin.
+// CanaryName returns the prefix of the Jobs of the canary pod's current run. It differs for every run and operation.
 func (r *Record) CanaryName(machine string) string {
 	return "ichor-canary-" + Digest(machine, r.ID, strconv.FormatInt(r.Canary.Started.UnixMilli(), 10), strconv.Itoa(r.Canary.Runs))
 }
@@ -106,15 +106,15 @@ type Canary struct {
 	// Obstacle is why the run cannot start, or cannot be read. The other fields are then empty.
 	Obstacle string
 
-	// Exists is true if any Job of the run exists. Incomplete is true while the canary pod waits for the address of its peer pod.
-	Exists, Incomplete bool
+	// Exists is true if any Job of the run exists. AwaitsPeerPod is true until the canary pod knows its peer's address.
+	Exists, AwaitsPeerPod bool
 
 	// Done is true once waiting would not change the Checks.
 	Done   bool
 	Checks []CanaryCheck
 
-	// StorageClass is the class of the run's volume. Unreleased is why that volume still exists, once the Jobs are gone.
-	StorageClass, Unreleased string
+	// StorageClass is the class of the run's volume. VolumeProblem is why that volume still exists, once the Jobs are gone.
+	StorageClass, VolumeProblem string
 
 	// PassedElsewhere is true if the canary has passed on another control-plane node with the same change.
 	PassedElsewhere bool

@@ -92,7 +92,8 @@ func (m *Machine) Work() *Work {
 	return &m.Assessment.Work
 }
 
-// Proof builds the map key for the Machine's pool and the change with this signature. It does not check the Machine's health.
+// Proof returns the map key under which it is recorded that a node of this Machine's pool has been healthy with a
+// change.
 func (m *Machine) Proof(signature Signature) Proof {
 	return ProofOf(m.ControlPlane, &m.Settings, signature)
 }
@@ -111,7 +112,8 @@ func (m *Machine) NeedsSnapshot() bool {
 	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
 }
 
-// Busy reports whether an operation is changing or checking the node. The rollout watch then ignores its health.
+// Busy reports whether an operation is changing the node or checking the result, so that the node may be unhealthy for
+// that reason. It is false in the steps that follow the checks or an undo, and once the operation is stuck.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
 	checksPassed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()

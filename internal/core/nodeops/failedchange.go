@@ -19,23 +19,23 @@ type FailedChange struct {
 	Goals    []Goal   `json:"goals"`
 	Revision Revision `json:"revision"`
 
-	// Departed is true once the Machine is being deleted or gone, and HandedOver once another Machine has the failure.
-	Departed   bool `json:"departed,omitempty"`
-	HandedOver bool `json:"handedOver,omitempty"`
+	// MachineDeleted is true once the Machine is being deleted or gone, and HandedOver once another Machine has the failure.
+	MachineDeleted bool `json:"departed,omitempty"`
+	HandedOver     bool `json:"handedOver,omitempty"`
 }
 
 // FailedChanges holds each FailedChange by the name of its Machine.
 type FailedChanges map[string]FailedChange
 
-// Covers reports whether work of some kind, or its failure, is for the change.
+// Covers reports whether a kind of work and a goal are those of this failed change, on any Machine. Goals is sorted.
 func (f *FailedChange) Covers(kind Kind, goal Goal) bool {
 	_, found := slices.BinarySearch(f.Goals, goal)
 
 	return kind == f.Failure.Kind && found
 }
 
-// HeldIn reports whether a Machine that stays has a failure of the change, which keeps the rollout stopped.
-func (f *FailedChange) HeldIn(machines []Machine) bool {
+// RecordedOnAny reports whether a Machine that is not being deleted stores a failure of this change, and so stops it.
+func (f *FailedChange) RecordedOnAny(machines []Machine) bool {
 	return slices.ContainsFunc(machines, func(m Machine) bool {
 		own := &m.State.Failure
 		sameRollout := own.Rollout != "" && own.Rollout == f.Failure.Rollout

@@ -28,11 +28,11 @@ type Failure struct {
 	// NewImages is true if the work upgraded Kubernetes components.
 	NewImages bool `json:"newImages,omitempty"`
 
-	// IntroducedImages is true if any other config change named a new image. See Work.Introduces.
+	// IntroducedImages is true if any other config change named a new image. See Work.IntroducedImages.
 	IntroducedImages bool `json:"introducedImages,omitempty"`
 
-	// From names the deleted Machine on which the work failed, if this one has taken the failure over.
-	From string `json:"from,omitempty"`
+	// InheritedFrom names the deleted Machine on which the work failed, if this one has taken the failure over.
+	InheritedFrom string `json:"from,omitempty"`
 
 	// KeepsImages is true if the node's Talos cannot remove an image.
 	KeepsImages bool `json:"keepsImages,omitempty"`

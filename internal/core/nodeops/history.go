@@ -8,8 +8,8 @@ import (
 
 // History is what later operations need to know about earlier ones.
 type History struct {
-	// Last is the ID of the last operation that ended. Its lease entry can be released, and never starts another operation.
-	Last string `json:"last,omitempty"`
+	// LastOperation is the ID of the last operation that ended. Its lease entry can be released, and never starts another operation.
+	LastOperation string `json:"last,omitempty"`
 
 	// Verified holds, for each kind of work, the signature of the last change with which the node was healthy.
 	Verified map[Kind]Signature `json:"verified,omitempty"`
@@ -17,17 +17,17 @@ type History struct {
 	// Canary is the signature of the last change after which the canary pod passed on the node.
 	Canary Signature `json:"canary,omitempty"`
 
-	// Applied is the last config that Ichor sent to the node or returned it to. A node that runs it has not drifted.
-	Applied ConfigHash `json:"applied,omitempty"`
+	// AppliedConfig is the last config that Ichor sent to the node or returned it to. A node that runs it has not drifted.
+	AppliedConfig ConfigHash `json:"applied,omitempty"`
 
-	// Upgraded is the Work.Goal of the last successful Talos upgrade. If the node no longer runs that image, it was rolled back.
-	Upgraded Goal `json:"upgraded,omitempty"`
+	// LastUpgrade is the Work.Goal of the last successful Talos upgrade. If the node no longer runs that image, it was rolled back.
+	LastUpgrade Goal `json:"upgraded,omitempty"`
 
-	// Rebooted is the Work.Goal of the last requested reboot that was carried out.
-	Rebooted Goal `json:"rebooted,omitempty"`
+	// HandledRebootRequest is the Work.Goal of the last requested reboot that was carried out.
+	HandledRebootRequest Goal `json:"rebooted,omitempty"`
 
-	// Booted is the key of the last config work that rebooted the node.
-	Booted WorkKey `json:"booted,omitempty"`
+	// LastConfigReboot is the key of the last config work that rebooted the node.
+	LastConfigReboot WorkKey `json:"booted,omitempty"`
 
 	// Sync is pending until the cluster has the manifests of the node's config.
 	Sync ManifestSync `json:"sync,omitzero"`
@@ -38,11 +38,11 @@ type History struct {
 	// InstalledUpgrade is the upgrade that the next boot starts. A second install before that would delete the rollback image.
 	InstalledUpgrade *InstalledUpgrade `json:"armed,omitempty"`
 
-	// Replaced is the image that the last install was to replace.
-	Replaced Replaced `json:"replaced,omitzero"`
+	// ReplacedImage is the image that the last install was to replace.
+	ReplacedImage ReplacedImage `json:"replaced,omitzero"`
 
-	// Repull makes the next pull first remove the images of failed work, because Talos never pulls a tag that it has.
-	Repull bool `json:"repull,omitempty"`
+	// MustPullAfresh makes the next pull first remove the images of failed work, because Talos never pulls a tag that it has.
+	MustPullAfresh bool `json:"repull,omitempty"`
 
 	// Postponed is work that was undone before the reboot.
 	Postponed *Postponed `json:"postponed,omitempty"`
@@ -53,12 +53,12 @@ type History struct {
 	// Trial is the last config change that the node got.
 	Trial Trial `json:"trial,omitzero"`
 
-	// Changed is when the last operation ended that may have closed a gate by changing the config.
-	Changed time.Time `json:"changed,omitzero"`
+	// ConfigChangedAt is when the last operation ended that may have closed a gate by changing the config.
+	ConfigChangedAt time.Time `json:"changed,omitzero"`
 
-	// Warning is what the last operation could not verify, and Warned when that operation ended.
-	Warning string    `json:"warning,omitempty"`
-	Warned  time.Time `json:"warned,omitzero"`
+	// Warning is what the last operation could not verify, and WarnedAt when that operation ended.
+	Warning  string    `json:"warning,omitempty"`
+	WarnedAt time.Time `json:"warned,omitzero"`
 
 	// Awaited are the workloads that operations have left unavailable. Each leaves the list once it is available or gone.
 	Awaited []Awaited `json:"awaited,omitempty"`
@@ -85,8 +85,8 @@ type InstalledUpgrade struct {
 // AwaitsReboot reports whether an upgrade is installed, and the node has not rebooted since. u may be nil.
 func (u *InstalledUpgrade) AwaitsReboot(bootID string) bool { return u != nil && u.BootID == bootID }
 
-// Replaced is an image that an upgrade was to replace. A node that runs it again may have been started from the boot menu.
-type Replaced struct {
+// ReplacedImage is an image that an upgrade was to replace. A node that runs it again may have been started from the boot menu.
+type ReplacedImage struct {
 	System System `json:"system"`
 
 	// BootID is the boot of the install, or the last one in which the default boot entry was read.

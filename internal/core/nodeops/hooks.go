@@ -29,9 +29,9 @@ type HookRecord struct {
 	AfterReboot controlplanev1.CronJobReference `json:"afterReboot,omitzero"`
 }
 
-// Open reports whether the operation is between its hooks: Started is set before the first Job, and cleared once the
+// InProgress reports whether the operation is between its hooks: Started is set before the first Job, and cleared once the
 // after-reboot hook has succeeded.
-func (h HookRecord) Open() bool { return !h.Started.IsZero() }
+func (h HookRecord) InProgress() bool { return !h.Started.IsZero() }
 
 // Template returns the CronJob from which a hook's Job is created. It is undefined if the hook is not set.
 func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
@@ -42,7 +42,7 @@ func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	return h.AfterReboot
 }
 
-// JobName names a hook's Job by the Machine and the start time too, because an operation ID alone is not unique.
+// JobName returns the name of a hook's Job. It includes the Machine and the start time, as an operation ID can recur.
 func (r *Record) JobName(machine string, hook Hook) string {
 	return "ichor-" + string(hook) + "-" + Digest(machine, r.ID, strconv.FormatInt(r.Hooks.Started.UnixMilli(), 10))
 }

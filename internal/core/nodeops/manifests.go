@@ -38,9 +38,9 @@ type ManifestSync struct {
 	// Before describes the ExtraManifests before the change. Its objects may be pruned.
 	Before ManifestState `json:"before,omitzero"`
 
-	// ToRevert are the objects of an undone change, and Introduced is when that change began. See RevertedObjects.
-	ToRevert   []ObjectRef `json:"withdrawn,omitempty"`
-	Introduced time.Time   `json:"introduced,omitzero"`
+	// ToRevert are the objects of an undone change, and UndoneChangeBegan is when it began. See RevertedObjects.
+	ToRevert          []ObjectRef `json:"withdrawn,omitempty"`
+	UndoneChangeBegan time.Time   `json:"introduced,omitzero"`
 
 	// Problem is why the last attempt outside StepSync failed, and Retry when the next is due.
 	Problem string    `json:"problem,omitempty"`
@@ -59,20 +59,20 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	m.ToRevert = union(earlier.ToRevert, m.ToRevert)
 
 	if len(earlier.ToRevert) > 0 {
-		m.Introduced = Earliest(m.Introduced, earlier.Introduced)
+		m.UndoneChangeBegan = Earliest(m.UndoneChangeBegan, earlier.UndoneChangeBegan)
 	}
 
 	return m
 }
 
-// downloadsBefore merges the digests of downloaded manifests that two syncs recorded before their changes. A manifest
-// whose digest is unchanged counts as a failed download, and is skipped. So a manifest that only the earlier sync
-// applies keeps the earlier digest: the later one already describes its new content.
+// downloadsBefore returns the digests that downloaded manifests had before either of two syncs' changes. A sync treats
+// an unchanged digest as a failed download. So for a manifest that only the earlier change has edited, it takes the
+// earlier sync's digest: the later sync recorded the content that is still to be applied.
 func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	downloads := maps.Clone(m.Before.Downloads)
 
 	for _, id := range earlier.ExtraManifests {
-		_, name, _ := strings.Cut(id, "-") // The priority comes first.
+		_, name, _ := strings.Cut(id, "-") // an ID is PRIORITY-NAME
 
 		if downloads[name] != "" && !slices.Contains(m.ExtraManifests, id) {
 			downloads[name] = earlier.Before.Downloads[name]
@@ -97,11 +97,11 @@ func Without[T comparable](items, others []T) (rest []T) {
 
 // ManifestProgress is what a running operation remembers about its work's manifests.
 type ManifestProgress struct {
-	// Tried are the objects of those manifests while the config is in try mode, in which Talos already creates the missing objects.
-	Tried []ObjectRef `json:"tried,omitempty"`
+	// TriedObjects are the objects of those manifests while the config is in try mode, in which Talos already creates the missing objects.
+	TriedObjects []ObjectRef `json:"tried,omitempty"`
 
-	// Noted is set to the Work.Key once the work's manifests have been added to the node's ManifestSync.
-	Noted WorkKey `json:"noted,omitempty"`
+	// QueuedForWork is set to the Work.Key once the work's manifests have been added to the node's ManifestSync.
+	QueuedForWork WorkKey `json:"noted,omitempty"`
 }
 
 // ManifestTrial is the part of a Trial that changes manifests, and so can harm every node.
@@ -111,8 +111,8 @@ type ManifestTrial struct {
 	// Unhealthy names the Machines that were already unhealthy before the change.
 	Unhealthy []string `json:"unhealthy,omitempty"`
 
-	// Spared are the objects that the change has added, and that stay in the cluster while it is undone for an investigation.
-	Spared []ObjectRef `json:"spared,omitempty"`
+	// UnrevertedObjects are the objects that the change has added, and that stay in the cluster while it is undone for an investigation.
+	UnrevertedObjects []ObjectRef `json:"spared,omitempty"`
 
 	RevertedObjects RevertedObjects `json:"withdrawal,omitzero"`
 }

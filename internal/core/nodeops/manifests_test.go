@@ -17,7 +17,7 @@ func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 	g := NewWithT(t)
 	earlier, later := time.Unix(1, 0), time.Unix(2, 0)
 	syncOf := func(since time.Time, names ...string) nodeops.ManifestSync {
-		sync := nodeops.ManifestSync{Since: since, Introduced: since, Manifests: names, ExtraManifests: names}
+		sync := nodeops.ManifestSync{Since: since, UndoneChangeBegan: since, Manifests: names, ExtraManifests: names}
 		for _, name := range names {
 			sync.ToRevert = append(sync.ToRevert, nodeops.ObjectRef{Name: name})
 		}
@@ -28,7 +28,7 @@ func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 	}
 
 	want := syncOf(later, "a", "b", "c")
-	want.Introduced = earlier
+	want.UndoneChangeBegan = earlier
 
 	g.Expect(syncOf(later, "b", "c").Including(syncOf(earlier, "a", "b"))).To(Equal(want), "the lists are merged, and Introduced is the earlier time")
 	g.Expect(syncOf(later, "b").Including(syncOf(earlier))).To(Equal(syncOf(later, "b")), "an earlier sync without manifests adds nothing")

@@ -30,8 +30,8 @@ type Record struct {
 	// Before is the node's state before the disruption.
 	Before Before `json:"before"`
 
-	// Unconfirmed is true if the installer's result is unknown.
-	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// InstallUnconfirmed is true if the installer's result is unknown.
+	InstallUnconfirmed bool `json:"unconfirmed,omitempty"`
 
 	// EtcdWritten is true once etcd was seen to have written its data since the node booted the new Talos version.
 	EtcdWritten bool `json:"etcdWritten,omitempty"`
@@ -42,21 +42,21 @@ type Record struct {
 	// FallbackKept is set if the last attempt to turn that fallback off has failed.
 	FallbackKept FallbackKept `json:"fallbackKept,omitzero"`
 
-	// Aborted is true if the user has aborted the operation. Cleanup is true if only its cleanup remains.
-	Aborted bool `json:"aborted,omitempty"`
-	Cleanup bool `json:"cleanup,omitempty"`
+	// Aborted is true if the user has aborted the operation. CleanupOnly is true if only its cleanup remains.
+	Aborted     bool `json:"aborted,omitempty"`
+	CleanupOnly bool `json:"cleanup,omitempty"`
 
-	// LostCalls counts the requests to reboot that had no effect.
-	LostCalls int `json:"lostCalls,omitempty"`
+	// IgnoredReboots counts the requests to reboot that had no effect.
+	IgnoredReboots int `json:"lostCalls,omitempty"`
 
-	// Handovers counts the attempts to move a virtual IP.
-	Handovers int `json:"handovers,omitempty"`
+	// VIPHandovers counts the attempts to move a virtual IP.
+	VIPHandovers int `json:"handovers,omitempty"`
 
-	// Readmissions counts how often the kubelet was restarted to make it run a static pod again that it had ended.
-	Readmissions int `json:"readmissions,omitempty"`
+	// RestartsForStaticPods counts how often the kubelet was restarted to make it run a static pod again that it had ended.
+	RestartsForStaticPods int `json:"readmissions,omitempty"`
 
-	// Registrations counts how often the kubelet was restarted before the drain, to make it register its deleted Node again.
-	Registrations int `json:"registrations,omitempty"`
+	// RestartsToRegister counts how often the kubelet was restarted before the drain, to make it register its deleted Node again.
+	RestartsToRegister int `json:"registrations,omitempty"`
 
 	// Cordoned is true if urgent work has replaced work that had cordoned the Node.
 	Cordoned bool `json:"cordoned,omitempty"`
@@ -64,8 +64,8 @@ type Record struct {
 	// Trial is copied to History.Trial at the first step in which the node may run the work's config.
 	Trial *Trial `json:"trial,omitempty"`
 
-	// ProbeFailed is when a probe began to be the only problem in this step.
-	ProbeFailed time.Time `json:"probeFailed,omitzero"`
+	// ProbeFailingSince is when a probe began to be the only problem in this step.
+	ProbeFailingSince time.Time `json:"probeFailed,omitzero"`
 
 	// Harm is the worst new problem that the node had while it tried a config.
 	Harm Harm `json:"harm,omitzero"`
@@ -79,16 +79,16 @@ type Record struct {
 	// Verified is true once the node has proved healthy with the change.
 	Verified bool `json:"verified,omitempty"`
 
-	// Passed is true once the change has passed the node's own checks, which precede the canary and the Workloads.
-	Passed    bool         `json:"passed,omitempty"`
-	Canary    CanaryRecord `json:"canary,omitzero"`
-	Workloads []Workload   `json:"workloads,omitempty"`
+	// PassedNodeChecks is true once the change has passed the node's own checks, which precede the canary and the Workloads.
+	PassedNodeChecks bool         `json:"passed,omitempty"`
+	Canary           CanaryRecord `json:"canary,omitzero"`
+	Workloads        []Workload   `json:"workloads,omitempty"`
 
 	// Manifests is set only if the work changes manifests.
 	Manifests ManifestProgress `json:"manifests,omitzero"`
 
-	// Storage is the state to which Longhorn must heal.
-	Storage *longhorn.Baseline `json:"storage,omitempty"`
+	// StorageBaseline is the state to which Longhorn must heal.
+	StorageBaseline *longhorn.Baseline `json:"storage,omitempty"`
 
 	// StorageNamespace is where Longhorn was found.
 	StorageNamespace string `json:"storageNamespace,omitempty"`
@@ -109,7 +109,7 @@ func (r *Record) WaitsUntil() time.Time {
 	return cmp.Or(r.Progress.Time, r.Since).Add(r.Timeout).Truncate(time.Second)
 }
 
-// Cordons reports whether the operation cordons the Node, or has replaced one that did.
+// Cordons reports whether the Node must be uncordoned afterwards: the work drains it, or has replaced work that did.
 func (r *Record) Cordons() bool { return r.Cordoned || (r.Work.Reboots() && !r.Work.Urgent()) }
 
 // AwaitsReadiness reports whether the step waits for a node that the operation has drained and rebooted.
@@ -117,8 +117,10 @@ func (r *Record) AwaitsReadiness() bool {
 	return r.Work.Reboots() && !r.Work.Urgent() && (r.Step == StepVerify || r.Step == StepRecover)
 }
 
-// Final reports whether the work must never be undone, because the config before it is the harmful one.
-func (r *Record) Final() bool { return r.Work.TakesBack() || (r.Trial != nil && r.Trial.Final) }
+// NeverUndone reports whether the work must never be undone, because the config before it is the harmful one.
+func (r *Record) NeverUndone() bool {
+	return r.Work.TakesBack() || (r.Trial != nil && r.Trial.NeverUndone)
+}
 
 // Harm is a problem that a config change has caused.
 type Harm struct {
@@ -174,8 +176,8 @@ type Before struct {
 	// ConfigHash is the SHA-256 of the active config.
 	ConfigHash ConfigHash `json:"configHash,omitempty"`
 
-	// Failing names the checks that did not pass.
-	Failing []string `json:"failing,omitempty"`
+	// FailingChecks names the checks that did not pass.
+	FailingChecks []string `json:"failing,omitempty"`
 
 	// WorkloadsUnknown is true if the node's workloads could not be read.
 	WorkloadsUnknown bool `json:"workloadsUnknown,omitempty"`

@@ -24,7 +24,7 @@ func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 		t.Run(fmt.Sprint(step), func(t *testing.T) {
 			state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
 
-			check.EqualIn(t, string(step), want, state.At(step, nodeopstest.Now).History.Applied)
+			check.EqualIn(t, string(step), want, state.At(step, nodeopstest.Now).History.AppliedConfig)
 		})
 	}
 }

@@ -23,7 +23,7 @@ type RevertedObjects struct {
 	Unrestored []ObjectRef `json:"unrestored,omitempty"`
 }
 
-// Including adds the result of another attempt, or of another node.
+// Including merges the result of another attempt or node. An object that either has removed or restored counts as such.
 func (w RevertedObjects) Including(other RevertedObjects) RevertedObjects {
 	w.Removed = union(w.Removed, other.Removed)
 	w.Restored = union(w.Restored, other.Restored)

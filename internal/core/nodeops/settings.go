@@ -38,8 +38,8 @@ type Settings struct {
 	// PoolMaxUnavailable is the pool's own limit, or nil.
 	PoolMaxUnavailable *intstr.IntOrString
 
-	// Hold is why no operation may start on the Machine, such as a lock or the mode PlanOnly. Pending work is then only reported.
-	Hold Blocker
+	// Prohibition is why no operation may start on the Machine, such as a lock or the mode PlanOnly. Pending work is then only reported.
+	Prohibition Blocker
 
 	Windows       []controlplanev1.MaintenanceWindow
 	SkipSelectors []metav1.LabelSelector
@@ -59,7 +59,7 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 
 	s := Settings{
 		Pool: pool.Name, PoolRank: slices.Index(spec.Order.Pools, pool.Name), PoolMaxUnavailable: pool.MaxUnavailableWorkers,
-		Hold: holdOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: spec.Drain.SkipSelectors, Hooks: spec.Hooks,
+		Prohibition: prohibitionOf(tcp, pool, machine), Windows: spec.Windows, SkipSelectors: spec.Drain.SkipSelectors, Hooks: spec.Hooks,
 		DrainTimeout: time.Duration(cmp.Or(pool.Drain.TimeoutSeconds, spec.Drain.TimeoutSeconds, defaultDrainTimeoutSeconds)) * time.Second,
 		ReadyTimeout: time.Duration(cmp.Or(pool.ReadyTimeoutSeconds, spec.ReadyTimeoutSeconds, defaultReadyTimeoutSeconds)) * time.Second,
 		Replace:      pool.Strategy == controlplanev1.ReplacePool,
@@ -71,12 +71,12 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	workloadsTimeout := cmp.Or(pool.Drain.WorkloadsTimeoutSeconds, spec.Drain.WorkloadsTimeoutSeconds, new(int32(defaultWorkloadsTimeoutSeconds)))
 	s.WorkloadsTimeout = time.Duration(*workloadsTimeout) * time.Second
 
-	if err != nil {
-		s.Hold = Blocked(controlplanev1.PlanOnlyReason, "%v", err)
+	if err != nil { // the Machine's pool is unknown, so change nothing
+		s.Prohibition = Blocked(controlplanev1.PlanOnlyReason, "%v", err)
 		s.Replace = false
 	}
 
-	if s.PoolRank < 0 {
+	if s.PoolRank < 0 { // pools that the order does not list go last
 		s.PoolRank = len(spec.Order.Pools)
 	}
 
@@ -94,7 +94,7 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 // AppliesConfigs reports whether the settings let node operations change a Machine's config. A lock or a pause only delays that.
 func AppliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
 	settings := SettingsFor(tcp, machine)
-	onlyReported := settings.ReportConfig || settings.Hold.Reason == controlplanev1.PlanOnlyReason
+	onlyReported := settings.ReportConfig || settings.Prohibition.Reason == controlplanev1.PlanOnlyReason
 
 	return tcp.NodeOperationsEnabled() && !onlyReported
 }
@@ -125,8 +125,8 @@ func poolOf(spec *controlplanev1.NodeOperationsSpec, machine *clusterv1.Machine)
 	return controlplanev1.NodeOperationsPool{}, nil
 }
 
-// holdOf returns why no operation may start on the Machine, or the zero Blocker.
-func holdOf(tcp *controlplanev1.TalosControlPlane, pool controlplanev1.NodeOperationsPool, machine *clusterv1.Machine) Blocker {
+// prohibitionOf returns why no operation may start on the Machine, or the zero Blocker.
+func prohibitionOf(tcp *controlplanev1.TalosControlPlane, pool controlplanev1.NodeOperationsPool, machine *clusterv1.Machine) Blocker {
 	_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
 	_, locked := machine.Labels[controlplanev1.LockLabel]
 	_, paused := machine.Annotations[clusterv1.PausedAnnotation]

@@ -70,7 +70,7 @@ func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
 			machine.Labels = map[string]string{}
 			test.change(objects{&tcp.Spec, &tcp.Spec.NodeOperations.Pools[0], machine})
 
-			cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Hold.Message, ";")
+			cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Prohibition.Message, ";")
 			check.EqualIn(t, name, test.hold, cause)
 		})
 	}
@@ -104,7 +104,7 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})
-			got.Hold = nodeops.Blocker{} // not compared
+			got.Prohibition = nodeops.Blocker{} // not compared
 
 			check.Equal(t, test.want, got)
 		})
@@ -133,7 +133,7 @@ func TestLockOnlyDelaysConfigChangesWhilePlanOnlyAndReportNeverApplyThem(t *test
 
 			tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
 			check.EqualIn(t, name, test.applies, nodeops.AppliesConfigs(tcp, machine))
-			check.EqualIn(t, name, test.held, nodeops.SettingsFor(tcp, machine).Hold.Blocks())
+			check.EqualIn(t, name, test.held, nodeops.SettingsFor(tcp, machine).Prohibition.Blocks())
 		})
 	}
 }

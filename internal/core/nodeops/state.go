@@ -38,10 +38,10 @@ func (s State) Failed() bool { return s.Failure != Failure{} }
 func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.CleanupPending() }
 
 // CleanupPending reports whether an ended operation has yet to finish its uncordon or its after-reboot hook.
-func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.Cleanup }
+func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.CleanupOnly }
 
 func (s State) afterRebootHookPending() bool {
-	return s.Record.Hooks.Open() || (s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.Open())
+	return s.Record.Hooks.InProgress() || (s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.InProgress())
 }
 
 func (s *State) fieldsByAnnotation() map[string]any {
@@ -70,14 +70,15 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 
 	// Earlier releases did not store the image that an upgrade replaces.
 	record := &state.Record
-	if state.History.Replaced == (Replaced{}) && record.Step == StepReboot && record.Work.Kind == KindUpgrade {
-		state.History.Replaced = Replaced{System: record.Before.System, BootID: record.Before.BootID}
+	if state.History.ReplacedImage == (ReplacedImage{}) && record.Step == StepReboot && record.Work.Kind == KindUpgrade {
+		state.History.ReplacedImage = ReplacedImage{System: record.Before.System, BootID: record.Before.BootID}
 	}
 
 	return state, nil
 }
 
-// UnmarshalJSON also reads the records of earlier releases, which have flags in place of Harm and StepRecover.
+// UnmarshalJSON also reads the records of earlier releases, which have the flags harmed and reverted in place of Harm
+// and StepRecover.
 func (r *Record) UnmarshalJSON(data []byte) error {
 	type fields Record
 
@@ -106,7 +107,8 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 // RemediationSuspended is Ichor's value of the skip-remediation annotation, so that it never removes the user's own.
 const RemediationSuspended = "ichor-node-operation"
 
-// Store writes the state into a Machine's annotations. It suspends remediation until the node is back in service.
+// Store writes the state into a Machine's annotations. It also keeps a deletion hook on the Machine while its
+// after-reboot hook is pending, and suspends remediation until the node is back in service.
 func (s State) Store(annotations map[string]string) error {
 	for name, part := range s.fieldsByAnnotation() {
 		delete(annotations, name)
@@ -153,8 +155,8 @@ func (s State) Store(annotations map[string]string) error {
 // passed the preconditions, and differs from the IDs of all earlier operations.
 func OperationID(work Work, history History) string {
 	if work.Urgent() {
-		return "revert-" + Digest(string(work.Key), history.Last)
+		return "revert-" + Digest(string(work.Key), history.LastOperation)
 	}
 
-	return strings.ToLower(string(work.Kind)) + "-" + Digest(string(work.Key), history.Last)
+	return strings.ToLower(string(work.Kind)) + "-" + Digest(string(work.Key), history.LastOperation)
 }

@@ -12,14 +12,14 @@ type Timing struct {
 	// Stability is how long a control-plane node must stay healthy, without a restart, after any other change or a reboot.
 	Stability time.Duration
 
-	// Grace is how long a call to the node may take to arrive, counted from when its step was stored on the Machine.
-	Grace time.Duration
+	// CallGrace is how long a call to the node may take to arrive, counted from when its step was stored on the Machine.
+	CallGrace time.Duration
 
 	// TryTimeout is when Talos undoes an unconfirmed change that restarts nothing. RestartTimeout applies to all others.
 	TryTimeout, RestartTimeout time.Duration
 
-	// Backoff is the delay before postponed work is retried.
-	Backoff time.Duration
+	// RetryDelay is the delay before postponed work is retried.
+	RetryDelay time.Duration
 
 	// Watch is how long a config rollout can be taken back after its last operation.
 	Watch time.Duration
@@ -37,10 +37,10 @@ func DefaultTiming() Timing {
 	return Timing{
 		Settle:         10 * time.Second,
 		Stability:      30 * time.Second,
-		Grace:          20 * time.Second,
+		CallGrace:      20 * time.Second,
 		TryTimeout:     time.Minute,
 		RestartTimeout: 5 * time.Minute,
-		Backoff:        5 * time.Minute,
+		RetryDelay:     5 * time.Minute,
 		Watch:          5 * time.Minute,
 		Tolerance:      10 * time.Second,
 	}
@@ -57,14 +57,15 @@ func (t Timing) RecoveryTime(work Work) time.Duration {
 
 // WatchPeriod is how long after its last operation a failure still takes a change back. Zero means never.
 func (t Timing) WatchPeriod(trial *Trial) time.Duration {
-	if trial.Contained && !t.WatchAll {
+	if trial.LowRisk && !t.WatchAll {
 		return 0
 	}
 
 	return t.Watch
 }
 
-// WatchEnds returns when the watch of a change ends, or else of the newest watched one before it. It may be zero.
+// WatchEnds returns when a change can no longer be taken back. For an unwatched change, it returns that time of the
+// latest watched change before it, or zero.
 func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
 	if period := t.WatchPeriod(trial); period > 0 && trial.Reversible() {
 		return trial.Time.Add(period)

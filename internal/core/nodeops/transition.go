@@ -23,7 +23,8 @@ func Earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// At returns the state at the start of a step. The History notes a step that may change the config or the image.
+// At returns the state at the start of a step. If the step may change the config or the image, it records that in the
+// History first, because the call's outcome may never be known.
 func (s State) At(step Step, now time.Time) State {
 	s.Record.Step = step
 	s.Record.Since = Stamp(now)
@@ -31,13 +32,13 @@ func (s State) At(step Step, now time.Time) State {
 	s.Record.Stuck = false
 	s.Record.Healthy = Healthy{}
 	s.Record.Progress = Progress{}
-	s.Record.ProbeFailed = time.Time{}
+	s.Record.ProbeFailingSince = time.Time{}
 
 	// From these steps on, the node may run the work's config.
 	mayRun := step == StepTry || step == StepReboot || step == StepRevert
 
 	if hash := s.Record.Work.ConfigHash; hash != "" && mayRun {
-		s.History.Applied = hash
+		s.History.AppliedConfig = hash
 	}
 
 	if trial := s.Record.Trial; trial != nil && mayRun {
@@ -45,7 +46,7 @@ func (s State) At(step Step, now time.Time) State {
 	}
 
 	if mayBeInstalled := step == StepInstall || step == StepReboot; mayBeInstalled && s.Record.Work.Kind == KindUpgrade {
-		s.History.Replaced = Replaced{System: s.Record.Before.System, BootID: s.Record.Before.BootID}
+		s.History.ReplacedImage = ReplacedImage{System: s.Record.Before.System, BootID: s.Record.Before.BootID}
 	}
 
 	return s.WatchedFrom(now, s.Record.Work)
@@ -93,11 +94,11 @@ func (r Retries) Delay(first time.Duration) time.Duration {
 	return first << min(r.Count-1, maxDoublings)
 }
 
-// WithFailure records that the running work has failed, which stops its rollout. The first message stays.
+// WithFailure records that the running work has failed, which stops its rollout. An earlier failure of that work stays.
 func (s State) WithFailure(format string, args ...any) State {
 	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
 		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...)), NewImages: work.Component != ""}
-		s.Failure.IntroducedImages = work.Introduces.Any()
+		s.Failure.IntroducedImages = work.IntroducedImages.Any()
 		s.Failure.KeepsImages = s.Failure.PulledImages() && !s.Record.Before.System.RemovesImages()
 	}
 
@@ -123,13 +124,13 @@ func (s State) End() State {
 		s.History.Retries = Retries{}
 
 		if work.Kind == KindUpgrade {
-			s.History.Upgraded = work.Goal
+			s.History.LastUpgrade = work.Goal
 		}
 	}
 
-	// Cleanup has the ID of an earlier operation, and no lease entry.
-	if !s.Record.Cleanup {
-		s.History.Last = s.Record.ID
+	// A deferred cleanup has the ID of an earlier operation, and no lease entry to release.
+	if !s.Record.CleanupOnly {
+		s.History.LastOperation = s.Record.ID
 	}
 
 	s.Record = Record{}

@@ -62,7 +62,7 @@ func TestEndedUpgradeReportsItsOutcomeAndCountsAsDoneOnlyIfVerified(t *testing.T
 
 			check.Equal(t, want, ended.Outcome(nodeopstest.Upgrade))
 			check.EqualIn(t, want+" is a failure", want == "Failed", ended.Failed())
-			check.EqualIn(t, want+" counts as done", want == "Succeeded", ended.History.Upgraded == nodeopstest.Upgrade.Goal)
+			check.EqualIn(t, want+" counts as done", want == "Succeeded", ended.History.LastUpgrade == nodeopstest.Upgrade.Goal)
 		})
 	}
 }

@@ -27,8 +27,8 @@ type Trial struct {
 	Goal    Goal   `json:"goal"`
 	Summary string `json:"summary"`
 
-	// Previous is the SHA-256 of the last good config, which the node ran before the first stage.
-	Previous ConfigHash `json:"previous"`
+	// LastGoodConfig is the SHA-256 of the last good config, which the node ran before the first stage.
+	LastGoodConfig ConfigHash `json:"previous"`
 
 	// Inputs is the Machine's running-inputs annotation from before the first stage.
 	Inputs string `json:"inputs,omitempty"`
@@ -36,8 +36,8 @@ type Trial struct {
 	// Time is when an operation for the change last began a step or restarted the watch. The watch period counts from then.
 	Time time.Time `json:"time"`
 
-	// Failing names the symptoms that the cluster had before the change.
-	Failing []string `json:"failing,omitempty"`
+	// PriorSymptoms names the symptoms that the cluster had before the change.
+	PriorSymptoms []string `json:"failing,omitempty"`
 
 	// Manifests is the zero value unless the change concerns manifests.
 	Manifests ManifestTrial `json:"manifests,omitzero"`
@@ -46,17 +46,17 @@ type Trial struct {
 	Reverts  bool `json:"returns,omitempty"`
 	Repaired bool `json:"repaired,omitempty"`
 
-	// Final is true if the change is never reversed, because the config before it is the harmful one.
-	Final bool `json:"final,omitempty"`
+	// NeverUndone is true if the change is never reversed, because the config before it is the harmful one.
+	NeverUndone bool `json:"final,omitempty"`
 
-	// TakenBack is true once the change has been taken back. Stays names the parts that could not be.
-	TakenBack bool   `json:"undone,omitempty"`
-	Stays     string `json:"stays,omitempty"`
+	// TakenBack is true once the change has been taken back. Irreversible names the parts that could not be.
+	TakenBack    bool   `json:"undone,omitempty"`
+	Irreversible string `json:"stays,omitempty"`
 
-	// Contained is true if no stage so far can affect pods or the cluster. See health.Risk.
-	Contained bool `json:"contained,omitempty"`
+	// LowRisk is true if no stage so far can affect pods or the cluster. See health.Risk.
+	LowRisk bool `json:"contained,omitempty"`
 
-	// IntroducedImages is true if a stage named a new image. See Work.Introduces.
+	// IntroducedImages is true if a stage named a new image. See Work.IntroducedImages.
 	IntroducedImages bool `json:"introducedImages,omitempty"`
 
 	// Interruptible is true for a worker that its provider may reclaim at any time.
@@ -67,20 +67,20 @@ type Trial struct {
 	// RepairsDrift is true if the config before the change came from another tool.
 	RepairsDrift bool `json:"repairsDrift,omitempty"`
 
-	// Carried is true if Goal has been replaced with the ID of a later edit, which the node has yet to get.
-	Carried bool `json:"carried,omitempty"`
+	// HasLaterGoal is true if Goal has been replaced with the ID of a later edit, which the node has yet to get.
+	HasLaterGoal bool `json:"carried,omitempty"`
 
 	// Earlier are the node's trials that were still watched when this one began, oldest first. They have no Earlier of their own.
 	Earlier []Trial `json:"earlier,omitempty"`
 }
 
 // Reversible reports whether the node has a change that can be taken back.
-func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
+func (t Trial) Reversible() bool { return t.Rollout != "" && !t.NeverUndone && !t.TakenBack }
 
-// Includes reports whether work applies this trial's change, or takes it back. A Carried trial has the goal of a later
-// edit, so other work with that goal applies the edit, and not this change.
+// Includes reports whether work applies this trial's change, or takes it back. With HasLaterGoal, the goal is that of a
+// later edit, so work with that goal applies the edit, and only a take-back still concerns this change.
 func (t Trial) Includes(work *Work) bool {
-	return work.Kind == KindConfig && work.Goal == t.Goal && (!t.Carried || work.TakesBack())
+	return work.Kind == KindConfig && work.Goal == t.Goal && (!t.HasLaterGoal || work.TakesBack())
 }
 
 // LastManifests returns the newest ManifestTrial of the trial and its earlier ones, or the zero value if none changed manifests.

@@ -14,13 +14,13 @@ import (
 func TestChangeCanBeTakenBackOnlyOnceAndNeverIfItIsFinal(t *testing.T) {
 	check.EqualIn(t, "a change", true, nodeops.Trial{Rollout: "r"}.Reversible())
 	check.EqualIn(t, "no change", false, nodeops.Trial{}.Reversible())
-	check.EqualIn(t, "final, as a repair is", false, nodeops.Trial{Rollout: "r", Final: true}.Reversible())
+	check.EqualIn(t, "final, as a repair is", false, nodeops.Trial{Rollout: "r", NeverUndone: true}.Reversible())
 	check.EqualIn(t, "taken back", false, nodeops.Trial{Rollout: "r", TakenBack: true}.Reversible())
 }
 
 func TestChangeThatCannotHarmWorkloadsIsWatchedOnlyIfTheUserSetsThePeriod(t *testing.T) {
 	timing := nodeops.Timing{Watch: time.Minute}
-	contained := &nodeops.Trial{Contained: true} // a watched change can still be taken back
+	contained := &nodeops.Trial{LowRisk: true} // a watched change can still be taken back
 	check.EqualIn(t, "a contained change", 0, timing.WatchPeriod(contained))
 	check.EqualIn(t, "any other change", time.Minute, timing.WatchPeriod(&nodeops.Trial{}))
 
@@ -94,8 +94,8 @@ func TestOutageIsConclusiveOnlyForAPartOfTheNodeOrItsConfigOrForAnEndedPod(t *te
 		"an operator's Pod": {workload: nodeops.Workload{Kind: nodeops.KindPod, Operator: "pg"}, stalled: true, conclusive: false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			check.EqualIn(t, name, test.conclusive, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, Blamed: true}.Conclusive())
-			check.EqualIn(t, name+", which the operation cannot explain", false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.Conclusive())
+			check.EqualIn(t, name, test.conclusive, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, MayBeFromOperation: true}.NeedsNoInvestigation())
+			check.EqualIn(t, name+", which the operation cannot explain", false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.NeedsNoInvestigation())
 		})
 	}
 }

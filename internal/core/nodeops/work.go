@@ -138,21 +138,21 @@ type Work struct {
 	// ConfigHash is that of the config to apply.
 	ConfigHash ConfigHash `json:"configHash,omitempty"`
 
-	// Component is the first Kubernetes component to upgrade, and Along are the others. Images are those of all components
+	// Component is the first Kubernetes component to upgrade, and OtherComponents the rest. Images are those of all
 	// that remain to be upgraded, by name.
-	Component string            `json:"component,omitempty"`
-	Along     []string          `json:"along,omitempty"`
-	Images    map[string]string `json:"images,omitempty"`
+	Component       string            `json:"component,omitempty"`
+	OtherComponents []string          `json:"along,omitempty"`
+	Images          map[string]string `json:"images,omitempty"`
 
-	// Introduces are the images that any other config change names for the first time. The node pulls them itself once it
+	// IntroducedImages are the images that any other config change names for the first time. The node pulls them itself once it
 	// has the config, which may bring the mirror or the credentials for them.
-	Introduces Images `json:"introduces,omitzero"`
+	IntroducedImages Images `json:"introduces,omitzero"`
 
 	// Change identifies the inputs and the paths of a config change.
 	Change Change `json:"change,omitzero"`
 
-	// Contained is true if the change needs neither the canary pod, nor the check of workloads, nor the watch. See health.Risk.
-	Contained bool `json:"contained,omitempty"`
+	// LowRisk is true if the change needs neither the canary pod, nor the check of workloads, nor the watch. See health.Risk.
+	LowRisk bool `json:"contained,omitempty"`
 
 	// SparesAPIServer is true if the change restarts only something other than the API server and the kubelet.
 	SparesAPIServer bool `json:"sparesAPIServer,omitempty"`
@@ -160,8 +160,8 @@ type Work struct {
 	// Probes name the checks that test what the change may break while every process stays healthy.
 	Probes []string `json:"probes,omitempty"`
 
-	// Elected names the components that the change concerns, and that work only on the control-plane node that leads them.
-	Elected []string `json:"elected,omitempty"`
+	// LeaderElected names the components that the change concerns, and that work only on the control-plane node that leads them.
+	LeaderElected []string `json:"elected,omitempty"`
 
 	// Manifests are the IDs of the Talos manifests to apply afterwards.
 	Manifests []string `json:"manifests,omitempty"`
@@ -182,10 +182,10 @@ func (w Work) Light() bool { return w.Impact == ImpactLight }
 // InterruptsAPIServer reports whether the work may keep a control-plane node from serving its virtual IP.
 func (w Work) InterruptsAPIServer() bool { return !w.Light() && !w.SparesAPIServer }
 
-// Upgraded returns the images of the components that the work upgrades, by name.
-func (w Work) Upgraded() map[string]string {
+// UpgradedImages returns the images of the components that the work upgrades, by name.
+func (w Work) UpgradedImages() map[string]string {
 	images := maps.Clone(w.Images)
-	maps.DeleteFunc(images, func(name, _ string) bool { return name != w.Component && !slices.Contains(w.Along, name) })
+	maps.DeleteFunc(images, func(name, _ string) bool { return name != w.Component && !slices.Contains(w.OtherComponents, name) })
 
 	return images
 }
@@ -193,7 +193,7 @@ func (w Work) Upgraded() map[string]string {
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
 
-// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. One of the Talos CA is light.
+// RotatesKubernetesCA tells the phases of the two CA rotations apart by their impact: those of the Talos CA are light.
 func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
 
 // Reverts reports whether the work applies a desired config that puts back earlier values, urgently or not.
@@ -209,7 +209,7 @@ func (w Work) Urgent() bool {
 	return w.Purpose == PurposeUrgentRevert || w.Purpose == PurposeUrgentTakeBack || w.Purpose == PurposeRepair
 }
 
-// CanRepair reports whether the work may become urgent to revive a stuck node: a reboot, on request or for a config.
+// CanRepair reports whether the work may run as an urgent repair of a stuck node: a reboot, on request or for a config.
 func (w Work) CanRepair() bool {
 	update := w.Purpose == PurposeUpdate || w.Purpose == PurposeRepair
 

@@ -65,30 +65,31 @@ type Outage struct {
 
 	Cause string
 
-	// Blamed is true if the operation may be the cause. It is false if the workload is being updated, or only fails on other nodes.
-	Blamed bool
+	// MayBeFromOperation is true if the operation may be the cause. It is false if the workload is being updated, or only fails on other nodes.
+	MayBeFromOperation bool
 
 	// Stalled is true if no pod is starting that could end the outage.
 	Stalled bool
 
-	// Unread is true if the workload's state is unknown.
-	Unread bool
+	// Unreadable is true if the workload's state is unknown.
+	Unreadable bool
 }
 
 // UnreadOutage stands for a workload that could not be read.
 func UnreadOutage(w Workload) Outage {
-	return Outage{Workload: w, Cause: "failed to read it", Unread: true}
+	return Outage{Workload: w, Cause: "failed to read it", Unreadable: true}
 }
 
 func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }
 
-// Conclusive reports whether the change is blamed for the outage at once, without an investigation.
-func (o Outage) Conclusive() bool {
+// NeedsNoInvestigation reports whether the change is blamed for the outage at once. Applications also fail by
+// themselves, but system DaemonSets and workloads that the config defines seldom do.
+func (o Outage) NeedsNoInvestigation() bool {
 	nodeAgent := o.Kind == KindDaemonSet && o.Namespace == metav1.NamespaceSystem
 	inConfig := o.InManifests || o.Kind == KindStaticPod
 	endedForGood := o.Kind == KindPod && o.Operator == "" && o.Stalled // no controller recreates it, so an undo would show nothing
 
-	return o.Blamed && (nodeAgent || inConfig || endedForGood)
+	return o.MayBeFromOperation && (nodeAgent || inConfig || endedForGood)
 }
 
 // Outages are the outages of one node's workloads.
@@ -102,9 +103,9 @@ func (o Outages) Workloads() []Workload {
 // Names returns the names of what is unavailable.
 func (o Outages) Names() []string { return xslices.Map(o.Workloads(), Workload.String) }
 
-// Known leaves out the workloads that could not be read.
-func (o Outages) Known() Outages {
-	return slices.DeleteFunc(slices.Clone(o), func(outage Outage) bool { return outage.Unread })
+// Readable leaves out the workloads that could not be read.
+func (o Outages) Readable() Outages {
+	return slices.DeleteFunc(slices.Clone(o), func(outage Outage) bool { return outage.Unreadable })
 }
 
 // Worst returns the first outage that is stalled, or else the first one.
@@ -156,5 +157,5 @@ const unverifiedPeriod = 24 * time.Hour
 
 // WarningExpired reports whether History.Warning is older than unverifiedPeriod.
 func (h *History) WarningExpired(now time.Time) bool {
-	return !h.Warned.IsZero() && now.Sub(h.Warned) > unverifiedPeriod
+	return !h.WarnedAt.IsZero() && now.Sub(h.WarnedAt) > unverifiedPeriod
 }

@@ -244,7 +244,7 @@ func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, ca
 func pullsForControlPlane(machine clusterv1.Machine) bool {
 	state := stateOf(&machine)
 	component := state.Record.Work.Component
-	afterFailure := component != "" && state.History.Repull
+	afterFailure := component != "" && state.History.MustPullAfresh
 
 	return state.Record.Step == nodeops.StepPull && (component == "kube-apiserver" || afterFailure)
 }
@@ -351,7 +351,7 @@ func (a *audit) checkStart(name string, before *nodeops.State, record *nodeops.R
 	a.Log(name, fmt.Sprintf("%s, to %s", record.Step, record.Work.Summary))
 	a.Never(!slices.Contains(steps.First, record.Step), "an operation on %s starts at %s", name, record.Step)
 	a.Never(record.Step == nodeops.StepRestore && before.History.DeferredCleanup == nil, "%s starts cleanup that was not deferred", name)
-	a.Never(record.Cordons() && !record.Cleanup && before.History.DeferredCleanup != nil, "%s starts a drain although its cleanup is deferred", name)
+	a.Never(record.Cordons() && !record.CleanupOnly && before.History.DeferredCleanup != nil, "%s starts a drain although its cleanup is deferred", name)
 
 	work := &record.Work
 	hasFailed := before.Failure.Kind == work.Kind && before.Failure.Goal == work.Goal
@@ -367,7 +367,7 @@ func (a *audit) checkStart(name string, before *nodeops.State, record *nodeops.R
 	a.done[name] = map[string]int{earlierInstalls: installs}
 
 	// Cleanup has to run the second hook of the operation that it ends.
-	if record.Hooks.Open() {
+	if record.Hooks.InProgress() {
 		a.done[name][string(nodeops.HookBeforeDrain)] = 1
 	}
 }
@@ -381,7 +381,7 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 
 	// Routine work has no events.
 	after := stateOf(machine)
-	if outcome := after.Outcome(before.Record.Work); outcome == nodeops.OutcomeSucceeded && !before.Record.Cleanup && !a.has(name, "OperationStarted") {
+	if outcome := after.Outcome(before.Record.Work); outcome == nodeops.OutcomeSucceeded && !before.Record.CleanupOnly && !a.has(name, "OperationStarted") {
 		a.Log(name, "ends: "+outcome)
 	}
 
@@ -389,7 +389,7 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 
 	// The remaining invariants then apply to the end of the cleanup, without which the cluster does not converge.
 	if deferred := after.History.DeferredCleanup; deferred != nil {
-		a.Never(unpaired && !deferred.Hooks.Open(), "the operation on %s forgets its pending second hook", name)
+		a.Never(unpaired && !deferred.Hooks.InProgress(), "the operation on %s forgets its pending second hook", name)
 
 		return
 	}

@@ -72,8 +72,8 @@ const (
 
 // Timing is shorter than the default, because each poll costs CPU time.
 var Timing = nodeops.Timing{
-	Settle: 10 * time.Second, Stability: 12 * time.Second, Grace: 10 * time.Second, Tolerance: 10 * time.Second,
-	TryTimeout: 40 * time.Second, RestartTimeout: 80 * time.Second, Backoff: time.Minute, Watch: 90 * time.Second,
+	Settle: 10 * time.Second, Stability: 12 * time.Second, CallGrace: 10 * time.Second, Tolerance: 10 * time.Second,
+	TryTimeout: 40 * time.Second, RestartTimeout: 80 * time.Second, RetryDelay: time.Minute, Watch: 90 * time.Second,
 }
 
 var (
@@ -319,7 +319,7 @@ func (c *Cluster) StaysPut() {
 
 	reason := c.Plan().Reason
 	transcript := c.Audit.Transcript()
-	c.RunFor(Timing.Backoff)
+	c.RunFor(Timing.RetryDelay)
 
 	writes := c.writes.Load()
 	c.RunFor(pollInterval + healthInterval)

@@ -38,8 +38,8 @@ var HealthInterval = tier.ByClock(time.Second, time.Minute/Speedup)
 var OperationTiming = nodeops.Timing{
 	Settle:         nodeops.DefaultTiming().Settle / Speedup,
 	Stability:      nodeops.DefaultTiming().Stability / Speedup,
-	Backoff:        nodeops.DefaultTiming().Backoff / Speedup,
-	Grace:          5 * time.Second,
+	RetryDelay:     nodeops.DefaultTiming().RetryDelay / Speedup,
+	CallGrace:      5 * time.Second,
 	TryTimeout:     15 * time.Second,
 	RestartTimeout: time.Minute,
 	Watch:          nodeops.DefaultTiming().Watch / Speedup,

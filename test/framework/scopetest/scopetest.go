@@ -245,7 +245,7 @@ func At(step nodeops.Step, work nodeops.Work) func(*Fixture) {
 }
 
 // LeaseIsFor grants an operation.
-func LeaseIsFor(id string) func(*Fixture) { return func(f *Fixture) { f.Facts.Granted = id } }
+func LeaseIsFor(id string) func(*Fixture) { return func(f *Fixture) { f.Facts.GrantedID = id } }
 
 // The IDs of three operations.
 const (

@@ -53,10 +53,12 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 	}
 	size := func() int64 { return node.EtcdStatus(s.Ctx).GetDbSize() }
 
-	// The size grows only at each commit, so the writes are paced, and get smaller.
+	// createAndDelete grows the database file to a size, and then frees the space inside it. The file grows only at each
+	// commit, so the writes are paced, and get smaller. None is large, so that a compaction has only small pages to copy.
 	createAndDelete := func(until int64) {
 		s.Eventually(func() int64 {
-			s.Expect(create(int(max(20, (until-size())>>10/40)))).To(Succeed())
+			kibibytesLeft := (until - size()) >> 10
+			s.Expect(create(int(min(max(kibibytesLeft/40, 20), 80)))).To(Succeed())
 
 			return size()
 		}).WithPolling(50 * time.Millisecond).Should(BeNumerically(">", until))

@@ -87,7 +87,7 @@ func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T)
 
 		for _, node := range c.Nodes("cp") {
 			state, _ := nodeops.StateOf(c.Machine(node.Name()))
-			c.Expect(state.History.Applied).To(Equal(nodeops.Hash(node.ActiveConfig())), "the config of the first pass is no drift on %s", node.Name())
+			c.Expect(state.History.AppliedConfig).To(Equal(nodeops.Hash(node.ActiveConfig())), "the config of the first pass is no drift on %s", node.Name())
 		}
 
 		setFaults(talossim.Faults{})

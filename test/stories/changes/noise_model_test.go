@@ -221,7 +221,7 @@ func (c *noisyCluster) assess(n *noisyNode, takeBack bool) nodeops.Assessment {
 
 func (c *noisyCluster) observe(n *noisyNode) steps.Operation {
 	o := steps.Operation{
-		Now: c.now, Timing: nodeops.DefaultTiming(), Settings: n.Settings, State: n.State, Granted: n.granted,
+		Now: c.now, Timing: nodeops.DefaultTiming(), Settings: n.Settings, State: n.State, GrantedID: n.granted,
 		Verdict: c.verdict, Orders: c.verdict.Orders[n.Name], StartFacts: steps.StartFacts{Interruptible: n.interruptible},
 		Poll:   steps.Poll{Node: nodeops.Node{Active: []byte(n.active), Persistent: []byte(n.persistent), NotReady: n.Unhealthy}},
 		Proven: slices.ContainsFunc(c.nodes, func(other *noisyNode) bool { return other.State.History.Verified[nodeops.KindConfig] == "new" }),

@@ -30,7 +30,7 @@ func workFor(impact nodeops.Impact, effect configchange.Effect, kind string, pat
 
 	return nodeops.Work{
 		Kind: nodeops.KindConfig, Goal: "new", Key: "new", Signature: "new", Summary: "change " + kind, ConfigHash: nodeops.Hash([]byte("new")),
-		Change: nodeops.Change{Revision: "1", Paths: kind}, Impact: impact, Contained: risk.Contained,
+		Change: nodeops.Change{Revision: "1", Paths: kind}, Impact: impact, LowRisk: risk.LowRisk,
 	}
 }
 
@@ -52,7 +52,7 @@ func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 		work := bubble.Pick(random, label, sysctl, sysctl, link, kubelet, kubelet)
 		effect := noHarm
 
-		if !work.Contained && random.IntN(4) == 0 {
+		if !work.LowRisk && random.IntN(4) == 0 {
 			effect = bubble.Pick(random, podNotReady, podDoesNotFit, podNeverReturns, nodeNotReady)
 		}
 

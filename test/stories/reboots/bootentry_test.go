@@ -118,7 +118,7 @@ func TestTalosCannotFallBackOnceEtcdHasConvertedItsData(t *testing.T) {
 
 					return !node.HasFallback() || other == release
 				})
-				c.RunFor(bubble.Timing.Backoff)
+				c.RunFor(bubble.Timing.RetryDelay)
 				expectBootEntries(c, node, release, otherEntry)
 				c.Expect(c.Plan().Message).NotTo(ContainSubstring("by itself"))
 

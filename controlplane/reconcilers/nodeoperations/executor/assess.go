@@ -67,7 +67,7 @@ func newAssessor(s *scope.Scope, inputs *inputs.Reader, stored storedOperation, 
 	return assessor{storedOperation: stored, scope: s, inputs: inputs, takesBack: facts.TakesBack(), reportConfig: facts.Settings.ReportConfig}
 }
 
-// poll reads and assesses the node. Even a failure gives a result, because the scheduler waits for one from every node.
+// poll reads the node and assesses it. A failed read also gives a result, because the scheduler waits for every node's.
 func (a assessor) poll(ctx context.Context, now time.Time) poll {
 	if !a.machine.Status.NodeRef.IsDefined() {
 		findAddresses(ctx, a.scope, a.machine)
@@ -78,12 +78,13 @@ func (a assessor) poll(ctx context.Context, now time.Time) poll {
 	return a.evaluate(ctx, node, now, err)
 }
 
-// reassess evaluates an earlier poll again.
+// reassess compares the node as an earlier poll found it with the current desired state, without reading it again.
 func (a assessor) reassess(ctx context.Context, earlier poll) poll {
 	return a.evaluate(ctx, earlier.Node, earlier.began, nil)
 }
 
-// evaluate assesses the node from a read, or from its error, and stores the result for the scheduler.
+// evaluate compares a node with its desired state, and shares the result with the scheduler. If reading the node has
+// failed (readErr), the result says that its state is unknown. began is when that read began.
 func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Time, readErr error) poll {
 	p := poll{Poll: steps.Poll{Node: node}, began: began}
 
@@ -106,9 +107,9 @@ func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Ti
 	p.result.Ready = p.result.Unhealthy == ""
 	p.result.OtherCA = errors.Is(readErr, talos.ErrOtherCA)
 	p.result.KubeletCertificateExpires = node.KubeletCertificateExpires
-	p.result.FinalPoll = nil
+	p.result.FinalPoll = nil // a cached result may still have one
 	p.result.Basis = a.scope.Basis(a.machine)
-	p.result.LastOperation = a.state.History.Last
+	p.result.LastOperation = a.state.History.LastOperation
 
 	if a.scope.Memory.Remember(a.machine.Name, p.result) {
 		a.scope.Memory.NoteMachine(a.machine.Name)
@@ -118,10 +119,11 @@ func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Ti
 	return p
 }
 
-// readNode polls the node. An idle Machine reuses the poll that has just ended its operation.
+// readNode reads the node from Talos. To save a call, an idle Machine reuses the poll that has just ended its
+// operation.
 func (a assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, error) {
 	last := a.scope.Memory.Result(a.machine.Name)
-	idle := !a.state.Running() && (a.granted == "" || a.granted == a.state.History.Last)
+	idle := !a.state.Running() && (a.grantedID == "" || a.grantedID == a.state.History.LastOperation)
 
 	if idle && last.FinalPoll != nil && now.Sub(last.FinalPollTime) < finalPollLifetime {
 		return *last.FinalPoll, nil
@@ -156,8 +158,8 @@ func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.T
 		return config, scope.Result{}, err
 	}
 
-	settled := withoutLightTrial(node, &a.state.Record)
-	key := a.assessmentKey(config, settled)
+	withoutTry := withoutLightTrial(node, &a.state.Record)
+	key := a.assessmentKey(config, withoutTry)
 	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return a.scope.Talos.Disks(ctx, a.machine.Name) })
 	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
 
@@ -171,7 +173,7 @@ func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.T
 			"TalosConfig %s is missing or has no status.configContract; if Ichor did not render its bootstrap data, set its spec.configContract", name)
 	}
 
-	subject, generations, err := a.subject(ctx, config, settled, a.ownKubernetesVersion(node))
+	subject, generations, err := a.subject(ctx, config, withoutTry, a.ownKubernetesVersion(node))
 	if err != nil {
 		return config, scope.Result{}, err
 	}
@@ -191,9 +193,8 @@ func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.T
 		return subject.Layout()
 	}
 
-	// Earlier configs are stored in a Secret only once the node has had a config change.
-	if a.state.History.Trial.Rollout != "" {
-		subject.Kept = sync.OnceValue(func() (kept [][]byte) {
+	if hadConfigChange := a.state.History.Trial.Rollout != ""; hadConfigChange {
+		subject.EarlierConfigs = sync.OnceValue(func() (kept [][]byte) {
 			kept, keptErr = keeperOf(a.scope).keptConfigs(ctx, a.machine.Name)
 
 			return kept
@@ -213,19 +214,19 @@ func (a assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.No
 
 	var takeBackTarget nodeops.ConfigHash
 	if a.takesBack {
-		takeBackTarget = history.Trial.Previous
+		takeBackTarget = history.Trial.LastGoodConfig
 	}
 
 	return nodeops.Digest(string(node.Active), string(node.Persistent), fmt.Sprint(a.scope.Basis(a.machine),
 		a.machine.UID, a.machine.Generation, a.machine.Labels, scope.NodeInfo(a.machine).KubeletVersion, reboot, rebootRequested,
 		a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
-		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, a.state.Interrupted(), node.Facts(), takeBackTarget,
+		history.HandledRebootRequest, history.InstalledUpgrade != nil, history.LastConfigReboot, a.state.Interrupted(), node.Facts(), takeBackTarget,
 		a.state.Volumes, annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(config),
 		annotations[controlplanev1.OverwriteDisksAnnotation], annotations[controlplanev1.EraseVolumesAnnotation]))
 }
 
-// withoutLightTrial returns the node as it was before a light change that it now has in try mode: with its persistent
-// config, and without the change's volumes. The cached assessment then stays valid, which saves rendering the config.
+// withoutLightTrial hides a light change that is in try mode: it returns the node with its persistent config as the
+// active one, and without the change's volumes. The cached assessment then stays valid, which saves a render.
 func withoutLightTrial(node nodeops.Node, record *nodeops.Record) nodeops.Node {
 	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
@@ -270,7 +271,7 @@ func (a assessor) subject(
 	input.Running = node.Active
 	input.Bundle = a.scope.Bundle
 	input.CARotation = a.scope.CARotation
-	input.Contract, err = seen.Contract("")
+	input.Contract, err = seen.Contract("") // this error goes into InputErr
 
 	subject := assess.Subject{
 		Input: input, InputErr: errors.Join(seen.Err(), resolveErr, err), Revision: a.scope.Revision, Path: a.scope.Path,
@@ -283,8 +284,8 @@ func (a assessor) subject(
 		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
 	}
 
-	// On an upgrade path, the node may get only an intermediate Kubernetes version. The runtime extension reports an
-	// update as complete once the Machine's generation is recorded as running, so leave that generation out.
+	// The runtime extension reports an update as complete once the Machine's generation is recorded as running. Leave that
+	// out while an upgrade path gives the node only an intermediate Kubernetes version.
 	if kubernetesVersion != upgradepath.KubernetesOf(a.scope.TCP, a.machine) {
 		delete(seen.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: a.machine.Name})
 	}
@@ -307,7 +308,8 @@ func (a assessor) ownKubernetesVersion(node nodeops.Node) string {
 	return a.scope.Path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
 }
 
-// updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
+// updatesInPlace reports whether a control-plane Machine is updated in place, and so gets its config from the
+// TalosControlPlane's spec instead of from its own TalosConfig.
 func updatesInPlace(s *scope.Scope, machine *clusterv1.Machine, config *bootstrapv1.TalosConfig) bool {
 	return metav1.IsControlledBy(machine, s.TCP) && controlplane.UpdatesInPlace(controlPlaneSpec(s, machine), machine, config, s.Clock.Now())
 }
@@ -338,7 +340,8 @@ func findAddresses(ctx context.Context, s *scope.Scope, machine *clusterv1.Machi
 	}
 }
 
-// inspectUnjoined remembers the node name of a Machine without a Node, and returns the error of a failing service.
+// inspectUnjoined handles a Machine without a Node. It remembers the name under which the kubelet registers. If the
+// node responds but is not ready, it returns the error of a failing Talos service, and otherwise "".
 func inspectUnjoined(ctx context.Context, s *scope.Scope, stored storedOperation, polled steps.Poll) string {
 	name := stored.machine.Name
 	known := s.Memory.UnjoinedNode(name)
@@ -350,7 +353,7 @@ func inspectUnjoined(ctx context.Context, s *scope.Scope, stored storedOperation
 
 	s.Memory.RememberUnjoined(name, known)
 
-	if polled.Unreachable != "" || polled.Node.NotReady == "" {
+	if ready := polled.Node.NotReady == ""; ready || polled.Unreachable != "" {
 		return ""
 	}
 

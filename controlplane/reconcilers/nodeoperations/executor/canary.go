@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// readCanary returns the canary's current run and its progress, in which an error is the Obstacle.
+// readCanary returns the current run of the canary pod and its progress. It reports any error in progress.Obstacle.
 func readCanary(
 	ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
 ) (run workload.CanaryRun, progress nodeops.Canary) {
@@ -36,7 +36,7 @@ func readCanary(
 		progress, err = run.Observe(ctx)
 	}
 
-	if err == nil && len(record.Work.Elected) > 0 && record.Canary.Result != nil {
+	if runEnded := record.Canary.Result != nil; err == nil && runEnded && len(record.Work.LeaderElected) > 0 {
 		progress.Untested, progress.PassedElsewhere, err = untestedLeaders(ctx, s, run.Client, machine.Name, &record.Work, controlPlanes)
 	}
 
@@ -47,18 +47,19 @@ func readCanary(
 	return run, progress
 }
 
-// prepareCanary describes the run. Before the change, it checks that the node can run one, and chooses a storage class.
+// prepareCanary returns the settings and the client for a run of the canary pod. For the run before the change, it also
+// checks that the Node can run the pod, and before a Talos upgrade it chooses the class of the pod's test volume.
 func prepareCanary(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, node talos.Node) (run workload.CanaryRun, err error) {
 	record := &facts.State.Record
 	settings := facts.Settings.Canary
-	own, _ := facts.Disruption.APIServers.Split(machine.Name)
+	ownServer, _ := facts.Disruption.APIServers.Split(machine.Name)
 
 	run = workload.CanaryRun{
 		Name: record.CanaryName(machine.Name), Namespace: settings.Namespace, Image: settings.Image, Node: s.NodeName(machine),
 		Timeout: facts.CanaryTimeout(), StorageClass: record.Canary.StorageClass,
 	}
 
-	run.Client, err = canaryClient(ctx, s, node, own.Responded)
+	run.Client, err = canaryClient(ctx, s, node, ownServer.Responded)
 	if err != nil || record.Step != nodeops.StepCanaryBefore {
 		return run, err
 	}
@@ -71,7 +72,7 @@ func prepareCanary(ctx context.Context, s *scope.Scope, machine *clusterv1.Machi
 	return run, err
 }
 
-// canaryClient prefers the node's own API server, so that the API server of another node cannot hide a failure.
+// canaryClient returns a client for the node's own API server if that responds, so that no other can hide its failure.
 func canaryClient(ctx context.Context, s *scope.Scope, node talos.Node, ownServerResponds bool) (kubernetes.Interface, error) {
 	if !ownServerResponds {
 		return s.Clientset(ctx)
@@ -119,7 +120,7 @@ func untestedLeaders(
 		return nil, passedElsewhere, nil
 	}
 
-	for _, component := range work.Elected {
+	for _, component := range work.LeaderElected {
 		leader, err := workload.LeaderHost(ctx, clientset, component)
 		if err != nil {
 			return nil, false, err
@@ -141,6 +142,7 @@ func sameHost(a, b string) bool {
 	return a != "" && strings.EqualFold(a, b)
 }
 
+// startCanary starts the canary pod, and its peer pod on another Node unless the action says to do without.
 func startCanary(ctx context.Context, s *scope.Scope, run workload.CanaryRun, action steps.StartCanary) error {
 	if action.WithoutPeer {
 		return run.Start(ctx, "")

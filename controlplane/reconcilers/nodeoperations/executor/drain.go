@@ -35,10 +35,10 @@ type drain struct {
 	pending workload.Pending
 }
 
-// readDrain prepares the drain, and sets DrainWaitsFor to the pods that remain. A failed read is reported there too, so
-// that the step keeps waiting.
+// readDrain reads the Node and its pods, and returns the drain's progress with an evictor to continue it. It reports a
+// failed read in DrainWaitsFor, like a pod that remains, so that the step keeps waiting.
 func readDrain(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) (d drain) {
-	// Which pods must stay depends on where the manager can run.
+	// If no other node can run Ichor's manager, the drain spares most pods, so that must be known first.
 	if problem := facts.Disruption.Readings[safety.FactManager].Problem; problem != "" {
 		return waitingFor(problem)
 	}
@@ -62,13 +62,13 @@ func readDrain(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, 
 	record := &facts.State.Record
 	d.evictor = &workload.Drain{
 		Client: clientset, Node: node, Since: record.Since, Skip: facts.Settings.SkipSelectors,
-		OnlyWithVolumes:      facts.Disruption.Manager.SingleNode || facts.Disruption.SoleHost(),
+		OnlyWithVolumes:      facts.Disruption.Manager.SingleNode || facts.Disruption.IsManagersOnlyHost(),
 		StorageNamespace:     cmp.Or(record.StorageNamespace, facts.Disruption.Request.Policy.Namespace),
 		Storage:              record.Step == nodeops.StepStopStorage,
 		SkipInstanceManagers: facts.Disruption.SkipsInstanceManagers(),
 	}
 
-	if facts.Disruption.SoleHost() {
+	if facts.Disruption.IsManagersOnlyHost() {
 		d.evictor.Keep = s.Pod.UID
 	}
 
@@ -109,12 +109,13 @@ func readMissingNode(ctx context.Context, clientset kubernetes.Interface, node s
 	return facts
 }
 
-// advance cordons the Node, or evicts its pods. checked is the time of the oldest fact of the safety check.
+// advance cordons the Node, or evicts its pods. It evicts Longhorn's pods only if the safety check (at checked) is
+// recent.
 func (d drain) advance(ctx context.Context, live client.Client, clock clock.PassiveClock, checked time.Time) error {
 	evict := func(ctx context.Context) error { return d.evictor.Evict(ctx, d.pending) }
 
 	switch {
-	case d.evictor == nil:
+	case d.evictor == nil: // the Node could not be read
 		return errors.New(d.DrainWaitsFor)
 	case d.Uncordoned:
 		return workload.Cordon(ctx, live, d.evictor.Node.Name)
@@ -125,8 +126,8 @@ func (d drain) advance(ctx context.Context, live client.Client, clock clock.Pass
 	}
 }
 
-// restoreNode uncordons the Node, and ends Longhorn's replica eviction. For a Machine that is being deleted, it leaves
-// the eviction alone, and uncordons only while a deletion hook still keeps Cluster API from its own drain.
+// restoreNode uncordons the Node, and ends Longhorn's replica eviction. The deletion of a Machine takes both over, so
+// for such a Machine it only uncordons, and only while a deletion hook still keeps Cluster API from its own drain.
 func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Machine, node string, record nodeops.Record) error {
 	deleting := !machine.DeletionTimestamp.IsZero()
 
@@ -162,11 +163,12 @@ func uncordonLeftover(ctx context.Context, s *scope.Scope, stored storedOperatio
 	}
 
 	node, _ := s.CachedNode(ctx, s.NodeName(stored.machine)) // After an error, the next poll checks again.
-	if node.Annotations[controlplanev1.NodeChangesAnnotation] == "" {
+	if cordonedByIchor := node.Annotations[controlplanev1.NodeChangesAnnotation] != ""; !cordonedByIchor {
 		return nil
 	}
 
-	if live, err := readOperation(ctx, s.APIReader, s.Cluster, stored.machine); err != nil || live.granted != "" {
+	// The cache may not show an operation that has just been granted.
+	if live, err := readOperation(ctx, s.APIReader, s.Cluster, stored.machine); err != nil || live.grantedID != "" {
 		return err
 	}
 

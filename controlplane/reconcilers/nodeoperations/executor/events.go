@@ -33,18 +33,19 @@ var (
 
 func init() { ctrlmetrics.Registry.MustRegister(operationsCounter, stepDuration) }
 
-// announce reports a stored transition in the log, in events and in metrics.
+// announce reports the change from facts.State to next, which has just been stored, in the log, events and metrics.
 func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, next nodeops.State) {
 	event := func(eventType, reason, message string) { s.Event(machine, eventType, reason, "Operate", message) }
 	announceWarnings(facts, next, func(reason, message string) { event(corev1.EventTypeWarning, reason, message) })
 
 	before := facts.State.Record
 
-	// A routine change interrupts nothing and is proven on another node. It gets no event if it passes at once.
+	// A routine change interrupts nothing and has passed on another node. To keep a large rollout quiet, it gets no events
+	// unless it has to wait or fails.
 	routine := (before.Work.Light() || next.Record.Work.Light()) && facts.Proven
 
 	switch {
-	case next.Record.Step == before.Step, before.Cleanup, next.Record.Cleanup:
+	case next.Record.Step == before.Step, before.CleanupOnly, next.Record.CleanupOnly: // a deferred cleanup is no operation
 		return
 	case facts.State.Running():
 		stepDuration.WithLabelValues(string(before.Step)).Observe(s.Clock.Since(before.Since).Seconds())
@@ -68,6 +69,7 @@ func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, f
 	}
 }
 
+// announceWarnings calls warn for each failure, investigation, skipped check and warning that is new in next.
 func announceWarnings(facts steps.Operation, next nodeops.State, warn func(reason, message string)) {
 	if next.Failed() && next.Failure.Message != facts.State.Failure.Message {
 		warn(controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)

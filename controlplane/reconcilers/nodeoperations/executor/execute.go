@@ -20,11 +20,11 @@ import (
 )
 
 type actor struct {
-	scope  *scope.Scope
-	inputs *inputs.Reader
-	tasks  *scope.Tasks
-	store  *stateStore
-	seen   observation
+	scope    *scope.Scope
+	inputs   *inputs.Reader
+	tasks    *scope.Tasks
+	store    *stateStore
+	observed observation
 
 	// reverted is what SyncManifests has done about an undone change.
 	reverted nodeops.RevertedObjects
@@ -42,14 +42,15 @@ func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 		return nil
 	case steps.Confirm:
 		err := a.act(ctx, decision)
-		// For light work, confirm has marked the config as persistent in the poll, so the next decision can follow now.
-		if node := &a.seen.poll.Node; err != nil || !bytes.Equal(node.Persistent, node.Active) {
+		// For light work, confirm has already updated the poll to show the config as persistent. The next decision can then
+		// follow in this reconcile, which saves a poll on every node.
+		if node := &a.observed.poll.Node; err != nil || !bytes.Equal(node.Persistent, node.Active) {
 			return err
 		}
 
-		a.seen = a.seen.withPoll(a.assessor().reassess(ctx, a.seen.poll))
+		a.observed = a.observed.withPoll(a.assessor().reassess(ctx, a.observed.poll))
 
-		return a.execute(ctx, steps.Next(a.seen.facts))
+		return a.execute(ctx, steps.Next(a.observed.facts))
 	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
@@ -58,21 +59,22 @@ func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 	return a.act(ctx, decision)
 }
 
-// storeState stores the state of a decision without an action, and cleans up after an operation.
+// storeState stores the state of a decision that has no action. If the Machine is then idle, it also updates the specs
+// after an in-place update, and removes a leftover cordon.
 func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
-	wasRunning := a.seen.facts.State.Running()
+	wasRunning := a.observed.facts.State.Running()
 
-	// The change is rejected, because it would leave workloads without a Node. The CLI needs the active config to name
-	// the patch at fault.
-	if len(a.seen.facts.Stranded) > 0 {
+	// A change that would leave workloads without a Node is rejected unapplied. The CLI then needs the active config to
+	// name the patch at fault.
+	if len(a.observed.facts.Stranded) > 0 {
 		if err := a.keepActiveConfig(ctx); err != nil {
 			return err
 		}
 	}
 
-	if a.seen.facts.GivesUpVolumes(decision) {
+	if a.observed.facts.GivesUpVolumes(decision) {
 		giveUp := func(live client.Client) error { return longhornapi.GiveUpChangedDisks(ctx, live, a.nodeName()) }
-		if err := a.inWorkload(ctx, giveUp); err != nil {
+		if err := a.inWorkloadCluster(ctx, giveUp); err != nil {
 			return err
 		}
 	}
@@ -82,10 +84,10 @@ func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
 	}
 
 	if wasRunning {
-		a.seen = a.seen.withPoll(a.assessor().keepFinalPoll(ctx, a.seen.poll))
+		a.observed = a.observed.withPoll(a.assessor().keepFinalPoll(ctx, a.observed.poll))
 	}
 
-	return errors.Join(completeUpdate(ctx, a.scope, a.store.machine, a.seen.poll), uncordonLeftover(ctx, a.scope, a.store.storedOperation))
+	return errors.Join(completeUpdate(ctx, a.scope, a.store.machine, a.observed.poll), uncordonLeftover(ctx, a.scope, a.store.storedOperation))
 }
 
 // inBackground runs the action as a task, which then owns the actor. The caller must not use it afterwards.
@@ -103,6 +105,7 @@ func (a *actor) inBackground(ctx context.Context, decision steps.Decision) {
 	})
 }
 
+// act performs the decision's action, and stores the state that steps.After derives from the result.
 func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 	err := a.perform(ctx, decision)
 
@@ -120,22 +123,22 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 	}
 
 	result.RevertedObjects = a.reverted
-	a.seen.facts.Now = a.scope.Clock.Now()
+	a.observed.facts.Now = a.scope.Clock.Now()
 
-	// A call that must not be repeated stores the next state before it is made. If its safety check expired, it was not
-	// made, so facts.State keeps the earlier state, and saving steps.After's result withdraws the stored one.
+	// A call that must not be repeated stores the next state first. If its safety check then expires, the call is never
+	// made. facts.State must keep the earlier state in that case, so that the save below restores it.
 	if result.Expired {
-		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", a.seen.facts.State.Record.Step)
+		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", a.observed.facts.State.Record.Step)
 	} else {
-		a.seen.facts.State = a.store.state
+		a.observed.facts.State = a.store.state
 	}
 
-	if saveErr := a.save(ctx, steps.After(a.seen.facts, decision, result)); saveErr != nil {
+	if saveErr := a.save(ctx, steps.After(a.observed.facts, decision, result)); saveErr != nil {
 		return saveErr
 	}
 
-	// steps.After has handled the error. A call to the node that failed without a rejection is also returned, to delay
-	// the next attempt.
+	// The stored state already reports the error. Return it only if a call to the node failed for an unknown reason, so
+	// that the work queue delays the next attempt.
 	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected && !errors.Is(err, talos.ErrAlreadyExists) {
 		return err
 	}
@@ -143,9 +146,10 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 	return nil
 }
 
-// perform carries out the action. Before a config change, it stores the active config, for a take-back.
+// perform carries out the action. Before a config change, it first saves the active config, to which a take-back
+// returns.
 func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
-	if a.seen.facts.MustKeepActiveConfig(decision) {
+	if a.observed.facts.MustKeepActiveConfig(decision) {
 		if err := a.keepActiveConfig(ctx); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to store the node's active config before changing it; retrying")
 
@@ -156,15 +160,15 @@ func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
 	return a.dispatch(ctx, decision)
 }
 
-// dispatch calls the adapter for the decision's action.
+// dispatch calls the adapter for the decision's action. Calls that must not be repeated get the guard once.
 //
 //nolint:gocyclo // One case for each action.
 func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err error) {
 	machine := a.store.machine
-	facts := a.seen.facts
+	facts := a.observed.facts
 	record := facts.State.Record
 	nodes := a.scope.Talos
-	once := a.store.once(a.seen, decision.State)
+	once := a.store.onceGuard(a.observed, decision.State)
 
 	switch action := decision.Action.(type) {
 	case steps.Pull:
@@ -186,7 +190,7 @@ func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err erro
 			a.forwardLeadership(ctx)
 		}
 
-		return nodes.MoveVIP(ctx, machine.Name, a.seen.checked())
+		return nodes.MoveVIP(ctx, machine.Name, a.observed.safetyCheckTime())
 	case steps.RestartKubelet:
 		return nodes.RestartKubelet(ctx, machine.Name)
 	case steps.DropFallback:
@@ -198,25 +202,25 @@ func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err erro
 	case steps.Undo:
 		return nodes.Apply(ctx, machine.Name, facts.Node.Persistent)
 	case steps.Revert:
-		return nodes.Revert(ctx, machine.Name, facts.Assessment.Config, a.seen.checked())
+		return nodes.Revert(ctx, machine.Name, facts.Assessment.Config, a.observed.safetyCheckTime())
 	case steps.EvictReplicas:
-		return a.inWorkload(ctx, func(live client.Client) error {
+		return a.inWorkloadCluster(ctx, func(live client.Client) error {
 			return longhornapi.RequestEviction(ctx, live, record.StorageNamespace, a.nodeName())
 		})
 	case steps.Drain:
-		return a.inWorkload(ctx, func(live client.Client) error {
-			return a.seen.drain.advance(ctx, live, a.scope.Clock, a.seen.checked())
+		return a.inWorkloadCluster(ctx, func(live client.Client) error {
+			return a.observed.drain.advance(ctx, live, a.scope.Clock, a.observed.safetyCheckTime())
 		})
 	case steps.SyncManifests:
 		a.reverted, err = syncManifests(ctx, a.scope, machine.Name, facts, decision.State.History.Sync)
 	case steps.Restore:
-		return a.inWorkload(ctx, func(live client.Client) error { return restoreNode(ctx, live, machine, a.nodeName(), record) })
+		return a.inWorkloadCluster(ctx, func(live client.Client) error { return restoreNode(ctx, live, machine, a.nodeName(), record) })
 	case steps.StartHook, steps.StopHook:
 		return changeHookJob(ctx, a.scope, machine, record, action)
 	case steps.StartCanary:
-		return startCanary(ctx, a.scope, a.seen.canary, action)
+		return startCanary(ctx, a.scope, a.observed.canary, action)
 	case steps.StopCanary:
-		return a.seen.canary.Stop(ctx)
+		return a.observed.canary.Stop(ctx)
 	}
 
 	return err
@@ -225,26 +229,26 @@ func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err erro
 func (a *actor) nodeName() string { return a.scope.NodeName(a.store.machine) }
 
 func (a *actor) assessor() assessor {
-	return newAssessor(a.scope, a.inputs, a.store.storedOperation, a.seen.facts)
+	return newAssessor(a.scope, a.inputs, a.store.storedOperation, a.observed.facts)
 }
 
-// save stores a state, which the facts then show.
+// save writes the next state to the Machine, and updates the observed facts to what is stored.
 func (a *actor) save(ctx context.Context, next nodeops.State) error {
-	err := a.store.save(ctx, a.seen, next)
-	a.seen.facts.State = a.store.state
+	err := a.store.save(ctx, a.observed, next)
+	a.observed.facts.State = a.store.state
 
 	return err
 }
 
 func (a *actor) keepActiveConfig(ctx context.Context) error {
-	facts := &a.seen.facts
+	facts := &a.observed.facts
 
 	return keeperOf(a.scope).saveLastGoodConfig(ctx, a.store.machine, facts.Node.Active, facts.Verdict.StillWatched(facts.State.History.Trial))
 }
 
-// inWorkload calls change with a client for the workload cluster, unless none of its API servers has ever responded.
-func (a *actor) inWorkload(ctx context.Context, change func(client.Client) error) error {
-	if a.seen.facts.Disruption.NeverServed {
+// inWorkloadCluster calls change with a client for the workload cluster, unless none of its API servers has ever responded.
+func (a *actor) inWorkloadCluster(ctx context.Context, change func(client.Client) error) error {
+	if a.observed.facts.Disruption.NeverServed {
 		return nil
 	}
 
@@ -256,8 +260,8 @@ func (a *actor) inWorkload(ctx context.Context, change func(client.Client) error
 	return change(live)
 }
 
-// unpersistedConfig returns the active config of a node that has no persistent one. Try persists it first, so that any
-// manager can undo the change.
+// unpersistedConfig returns the active config if the node reports no persistent one, as after a boot, and otherwise
+// nil. Try persists it before the change, so that Ichor can read it back for an undo.
 func unpersistedConfig(node *nodeops.Node) []byte {
 	if node.Persistent != nil {
 		return nil
@@ -270,14 +274,14 @@ func unpersistedConfig(node *nodeops.Node) []byte {
 // reconcile. For light work, confirm therefore updates the last poll, which lets this reconcile continue. For other
 // work, it requeues the Machine.
 func (a *actor) confirm(ctx context.Context) error {
-	polled := a.seen.poll
+	polled := a.observed.poll
 	if err := a.scope.Talos.Confirm(ctx, a.store.machine.Name, polled.Node.Active); err != nil {
 		return err
 	}
 
-	if a.seen.facts.State.Record.Work.Light() {
+	if a.observed.facts.State.Record.Work.Light() {
 		polled.Node.Persistent = polled.Node.Active
-		a.seen = a.seen.withPoll(polled)
+		a.observed = a.observed.withPoll(polled)
 	} else {
 		a.scope.WakeExecutor(a.store.machine.Name, scope.BatchDelay)
 	}
@@ -285,8 +289,9 @@ func (a *actor) confirm(ctx context.Context) error {
 	return nil
 }
 
+// reboot moves etcd leadership off the node, and reboots it with the config, erasures or legacy upgrade of the work.
 func (a *actor) reboot(ctx context.Context, work *nodeops.Work, once talos.Once) error {
-	facts := &a.seen.facts
+	facts := &a.observed.facts
 	options := talos.RebootOptions{PowerCycle: facts.Settings.PowerCycle, Config: facts.Assessment.Config}
 
 	for _, volume := range work.Erases.Remaining(facts.Node.Volumes) {
@@ -300,7 +305,7 @@ func (a *actor) reboot(ctx context.Context, work *nodeops.Work, once talos.Once)
 	a.forwardLeadership(ctx)
 
 	// Only this node can run the manager. If it stayed cordoned, no manager could start after the reboot to uncordon it.
-	if facts.Disruption.SoleHost() {
+	if facts.Disruption.IsManagersOnlyHost() {
 		if err := uncordon(ctx, a.scope, a.store.machine); err != nil {
 			return err
 		}
@@ -309,10 +314,10 @@ func (a *actor) reboot(ctx context.Context, work *nodeops.Work, once talos.Once)
 	return a.scope.Talos.Reboot(ctx, a.store.machine.Name, options, once)
 }
 
-// forwardLeadership moves etcd leadership off the node, to spare etcd an election. A failure is only logged, because
-// the others have a quorum.
+// forwardLeadership moves etcd leadership off the node if it leads, to spare etcd an election. A failure is only
+// logged, because the other members can still elect a leader.
 func (a *actor) forwardLeadership(ctx context.Context) {
-	members := a.seen.safety.Etcd
+	members := a.observed.safety.Etcd
 
 	if leader, ok := members.Member(members.Leader); ok && leader.Host == a.store.machine.Name && members.Voters() > 1 {
 		if _, err := a.scope.Talos.ForwardLeadership(ctx, leader.Host, leader.ID); err != nil {

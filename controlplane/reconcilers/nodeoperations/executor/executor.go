@@ -52,7 +52,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if s.Connection == nil || s.Paused() {
+	if s.Connection == nil || s.Paused() { // Connection is nil until the scheduler has run
 		return ctrl.Result{RequeueAfter: s.PollInterval}, nil
 	}
 
@@ -61,7 +61,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		nodes, stop := s.Talos.Sharing()
 		defer stop()
 
-		s.Connection = new(*s.Connection)
+		s.Connection = new(*s.Connection) // a copy, because other reconciles share it
 		s.Talos = nodes
 	}
 
@@ -78,7 +78,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	case annotations.HasPaused(stored.machine):
 		return result, nil
 	case cancelTask == nil:
-		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: newStateStore(s, stored), seen: seen}
+		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: newStateStore(s, stored), observed: seen}
 
 		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, decision)))
 	case seen.facts.Interrupts(decision):
@@ -88,8 +88,8 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	return result, nil
 }
 
-// read returns the scope of a Machine's Cluster, and the Machine's stored operation. The scope is nil if node
-// operations do not apply to the Machine.
+// read returns the scope of a Machine's Cluster, and the Machine's stored operation, which it reads live unless the
+// cache is safe to use. The scope is nil if node operations do not apply to the Machine.
 func (e *Executor) read(ctx context.Context, key client.ObjectKey) (*scope.Scope, storedOperation, error) {
 	machine := &clusterv1.Machine{}
 	if err := e.manager.Client.Get(ctx, key, machine); err != nil || !nodeops.Covers(machine) {
@@ -122,8 +122,8 @@ type storedOperation struct {
 	state   nodeops.State
 	lease   *disruption.Lease
 
-	// granted is the ID of the operation that the Machine's lease entry is for, or empty.
-	granted string
+	// grantedID is the ID of the operation that the Machine's lease entry is for, or empty.
+	grantedID string
 }
 
 func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (storedOperation, error) {
@@ -139,16 +139,16 @@ func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1
 
 	state, err := nodeops.StateOf(machine)
 
-	return storedOperation{machine: machine, state: state, lease: lease, granted: granted}, err
+	return storedOperation{machine: machine, state: state, lease: lease, grantedID: granted}, err
 }
 
-// mayBeCached reports whether it is safe to act on a Machine and a lease from the cache, which may be stale. It is for
-// an idle Machine, and for granted light work outside the canary's steps. For other running operations, a stale copy
-// could drain a node, cancel the operation or repeat a run of the canary.
+// mayBeCached reports whether it is safe to act on a Machine and a lease from the cache, which may be stale. It is safe
+// for an idle Machine and for light work, unless that runs the canary pod or has lost its lease entry. Otherwise, a
+// stale copy could drain a node, cancel the operation or repeat a run of the canary pod.
 func (o storedOperation) mayBeCached() bool {
 	record := &o.state.Record
 	runsCanary := (&steps.Operation{State: o.state}).Reads().Has(steps.ReadsCanary)
-	lightAndGranted := record.Work.Light() && o.granted == record.ID && !runsCanary
+	lightAndGranted := record.Work.Light() && o.grantedID == record.ID && !runsCanary
 
 	return !o.state.Running() || lightAndGranted
 }
@@ -159,15 +159,16 @@ func (o storedOperation) hasLightWork(memory *scope.Memory) bool {
 		return o.state.Record.Work.Light()
 	}
 
-	return o.granted != "" && memory.Result(o.machine.Name).Work.Light()
+	return o.grantedID != "" && memory.Result(o.machine.Name).Work.Light()
 }
 
-// nextPoll returns when to poll again. A step is polled quickly at first, and less often the longer it takes.
+// nextPoll returns when to poll the node again. During a step, that is a quarter of the time that the step has taken so
+// far, within limits. An idle node is polled sooner if it is not ready or has something left to finish.
 func nextPoll(manager *scope.Manager, facts steps.Operation, nodeReady bool) time.Duration {
 	record := &facts.State.Record
 	longest := manager.PollInterval
 
-	// A node that is being checked is sampled several times in each period that it must stay healthy for.
+	// While a node must stay healthy for a period, poll it at least four times in that period.
 	if record.Step == nodeops.StepTry || !record.Healthy.Since.IsZero() {
 		longest = min(longest, facts.Timing.Settle/4)
 	}

@@ -37,7 +37,7 @@ import (
 // The parts of the executor for a Fixture.
 
 func storedOf(f *scopetest.Fixture) storedOperation {
-	return storedOperation{machine: f.Machine, state: f.Facts.State, lease: f.Lease, granted: f.Facts.Granted}
+	return storedOperation{machine: f.Machine, state: f.Facts.State, lease: f.Lease, grantedID: f.Facts.GrantedID}
 }
 
 func pollOf(f *scopetest.Fixture) poll {
@@ -169,7 +169,7 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 			m.Annotations = map[string]string{controlplanev1.AbortOperationAnnotation: ""}
 		}), Want: false},
 	}.Check(t, func(f *scopetest.Fixture) { scopetest.Must(f.Client.Create(t.Context(), f.Machine)) }, func(f *scopetest.Fixture) (saved bool) {
-		return storeOf(f).save(t.Context(), observationOf(f), nodeops.State{History: nodeops.History{Last: scopetest.LastID}}) == nil
+		return storeOf(f).save(t.Context(), observationOf(f), nodeops.State{History: nodeops.History{LastOperation: scopetest.LastID}}) == nil
 	})
 }
 
@@ -206,7 +206,7 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 		"about to start":          {Given: leased, Want: disrupted},
 		"reboots":                 {Given: scopetest.All(leased, scopetest.At(nodeops.StepDrain, nodeopstest.Upgrade)), Want: disrupted},
 		"live change":             {Given: scopetest.All(leased, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart)), Want: seen{}},
-		"ended, but still leased": {Given: scopetest.All(leased, func(f *scopetest.Fixture) { f.Facts.State.History.Last = scopetest.RunningID }), Want: seen{}},
+		"ended, but still leased": {Given: scopetest.All(leased, func(f *scopetest.Fixture) { f.Facts.State.History.LastOperation = scopetest.RunningID }), Want: seen{}},
 		"deleted":                 {Given: scopetest.Deleted, Want: seen{deletionWaits: true}},
 		"deleted and leased":      {Given: scopetest.All(scopetest.Deleted, leased, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart)), Want: disrupted},
 		"to be remediated":        {Given: scopetest.HasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), Want: seen{deletionWaits: true}},

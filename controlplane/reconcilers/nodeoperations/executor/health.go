@@ -23,7 +23,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// readHealth checks the node's services, its etcd member, its static pods and its Node.
+// readHealth checks the node's services, its etcd member, its static pods and its Node, and runs the probes. For light
+// work on a worker, Talos' own readiness suffices, and the services are read only to explain a loss of that readiness.
 func readHealth(
 	ctx context.Context, s *scope.Scope, baselines *probes.Baselines, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
 ) health.Checks {
@@ -44,7 +45,7 @@ func readHealth(
 	checks := node.Checks()
 
 	if facts.Disruption.ControlPlane {
-		if !facts.Disruption.APIServers.Given(facts.Verdict.EndpointFails).ServedBy(machine.Name) {
+		if !facts.Disruption.APIServers.GivenEndpointFails(facts.Verdict.EndpointFails).ServedBy(machine.Name) {
 			checks = withAPIServerCrash(ctx, s.Talos, machine.Name, checks)
 		}
 
@@ -55,7 +56,7 @@ func readHealth(
 		return checks
 	}
 
-	// In all other steps, work stays empty, so that the checks do not expect the upgraded images.
+	// Only these steps expect the images of a Kubernetes upgrade. The others run before it, or after an undo.
 	var work nodeops.Work
 	if record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify {
 		work = record.Work
@@ -71,10 +72,10 @@ func readHealth(
 	kubernetes := readKubernetes(ctx, s, s.NodeName(machine), slices.Collect(maps.Keys(node.WantedPods)))
 	probing.Wait()
 
-	return slices.Concat(checks, kubernetes.Checks(facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
+	return slices.Concat(checks, kubernetes.Checks(facts.Node.BootID, node.WantedPods, work.UpgradedImages()), probed)
 }
 
-// withAPIServerCrash reports an API server that the container runtime shows crashing, as its pod's status may be stale.
+// withAPIServerCrash replaces the API server's check if the container runtime shows it crashing: its pod may be stale.
 func withAPIServerCrash(ctx context.Context, nodes *talos.Nodes, machine string, checks health.Checks) health.Checks {
 	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
 	if i < 0 || checks[i].Severity == health.Crashing {
@@ -123,8 +124,8 @@ func readKubernetes(ctx context.Context, s *scope.Scope, node string, staticPods
 	return found
 }
 
-// holdsVIP reports whether the node holds a virtual IP that another node can take. It is true after an error, because a
-// needless move is harmless.
+// holdsVIP reports whether the work would interrupt a virtual IP that the node holds and another node can take over. It
+// is true after an error, because a needless move of the address is harmless.
 func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) bool {
 	if !facts.Disruption.ControlPlane || !facts.State.Record.Work.InterruptsAPIServer() || facts.Unreachable != "" {
 		return false
@@ -155,7 +156,8 @@ func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts ste
 	return false
 }
 
-// readEtcdVersions reads what decides whether the previous Talos can still read etcd's data.
+// readEtcdVersions returns the server and storage versions of all etcd members, which decide whether a rollback is
+// safe.
 func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, controlPlanes map[string]talos.Node) (facts steps.EtcdFacts) {
 	for name, node := range controlPlanes {
 		versions := steps.EtcdVersions{Server: node.EtcdServer, Storage: node.EtcdStorage}

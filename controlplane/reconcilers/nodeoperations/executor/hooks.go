@@ -15,12 +15,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// readHooks reads the Jobs of the reboot hooks. Before the first hook starts, it checks the CronJobs that are their
-// templates instead.
+// readHooks reads the Jobs of the reboot hooks. Before the first hook starts, it instead checks that the CronJobs from
+// which they are created are usable. It reports errors in the returned facts.
 func readHooks(ctx context.Context, s *scope.Scope, machine string, record nodeops.Record, hooks controlplanev1.RebootHooks) steps.HookFacts {
 	clientset, err := s.Clientset(ctx)
 
-	if !record.Hooks.Open() {
+	if !record.Hooks.InProgress() {
 		for _, ref := range []controlplanev1.CronJobReference{hooks.BeforeDrain, hooks.AfterReboot} {
 			if err == nil && ref.IsDefined() {
 				_, err = workload.HookTemplate(ctx, clientset, ref)
@@ -42,7 +42,7 @@ func readHooks(ctx context.Context, s *scope.Scope, machine string, record nodeo
 		case err != nil:
 			jobs[hook] = nodeops.Job{Name: job.Template.Namespace + "/" + job.Name, Detail: err.Error()}
 		default:
-			jobs[hook] = job.Observe(ctx, record.Stuck)
+			jobs[hook] = job.Observe(ctx, record.Stuck) // once stuck, it also describes a running Job's Pod
 		}
 	}
 

@@ -77,7 +77,8 @@ func configsIn(secret *corev1.Secret) [][]byte {
 	return configs
 }
 
-// saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay, if they fit.
+// saveLastGoodConfig stores the active config as the one to which a take-back returns. The Secret also keeps up to
+// three earlier configs, if they fit. watched are the node's earlier changes that can still be taken back.
 func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machine, active []byte, watched []nodeops.Trial) error {
 	stored, err := k.readSecret(ctx, nodeops.KeptSecretName(machine.Name))
 	if err != nil {
@@ -92,9 +93,9 @@ func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machi
 	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, active) })
 	size := len(active)
 
-	// Drop the oldest configs, but keep each to which a change that is still watched would be taken back.
+	// If there are too many, drop the oldest, except those that a take-back of a watched change would need.
 	needed := func(config []byte) bool {
-		return slices.ContainsFunc(watched, func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
+		return slices.ContainsFunc(watched, func(t nodeops.Trial) bool { return t.LastGoodConfig == nodeops.Hash(config) })
 	}
 
 	for i := len(earlier) - 1; i >= 0 && len(earlier) >= len(keptKeys); i-- {
@@ -117,7 +118,7 @@ func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machi
 	return nil
 }
 
-// writeSecret replaces the data of a Secret from readSecret.
+// writeSecret creates or updates a Secret that readSecret has returned, and fails if it has changed since.
 func (k keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map[string][]byte, owner client.Object) error {
 	secret := stored.DeepCopy()
 	secret.Data = data

@@ -105,6 +105,7 @@ func (r manifestReader) read(ctx context.Context, selects func(configchange.Mani
 	return content, nil
 }
 
+// objectsOf parses an inline manifest, or reads from Talos what it has downloaded for one with a URL.
 func (r manifestReader) objectsOf(ctx context.Context, manifest configchange.Manifest, aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
 	if manifest.URL == "" {
 		return manifest.Objects(aliases)
@@ -124,8 +125,8 @@ func changedManifests(state *nodeops.State) []string {
 	return slices.Concat(state.Record.Work.ExtraManifests, state.History.Sync.ExtraManifests)
 }
 
-// readManifestState reads the changed manifests just before the config changes, while it is tried, and before they are
-// applied.
+// readManifestState describes the manifests that the work or a pending sync changes, as the node has them now. Only the
+// steps around a config change and a pending sync compare them. Otherwise, and after an error, the result is empty.
 func readManifestState(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) nodeops.ManifestState {
 	changing := slices.Contains([]nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepTry}, facts.State.Record.Step)
 	needed := changing || facts.PendingSync().Pending()
@@ -178,17 +179,17 @@ func syncManifests(
 	}
 
 	live, clientErr := manifestClient(ctx, s, machine, facts.Verdict.EndpointFails)
-	own, err := s.Talos.Manifests(ctx, machine, sync.Manifests)
+	changedOfTalos, err := s.Talos.Manifests(ctx, machine, sync.Manifests)
 
 	if err = cmp.Or(clientErr, err); err != nil {
 		return reverted, err
 	}
 
 	if len(sync.ExtraManifests) == 0 && len(sync.ToRevert) == 0 {
-		return reverted, workload.ApplyManifests(ctx, live, own)
+		return reverted, workload.ApplyManifests(ctx, live, changedOfTalos)
 	}
 
-	allOwn, ownErr := s.Talos.Manifests(ctx, machine, configchange.OwnManifests())
+	allOfTalos, ownErr := s.Talos.Manifests(ctx, machine, configchange.OwnManifests())
 	extra, extraErr := manifestReader{s.Talos, machine, facts.Poll}.read(ctx, anyManifest)
 
 	if err = cmp.Or(ownErr, extraErr); err != nil {
@@ -196,24 +197,24 @@ func syncManifests(
 	}
 
 	// An object may have moved to another manifest, so revert and prune spare the objects of all manifests.
-	current := workload.ObjectRefs(slices.Concat(allOwn, extra.objects))
+	current := workload.ObjectRefs(slices.Concat(allOfTalos, extra.objects))
 	syncer := manifestSyncer{scope: s, live: live, sync: sync, state: facts.State, now: facts.Now}
 
 	reverted, err = syncer.revertObjects(ctx, current)
-	if err = cmp.Or(err, workload.ApplyManifests(ctx, live, own), syncer.applyExtraManifests(ctx, allOwn, extra)); err != nil {
+	if err = cmp.Or(err, workload.ApplyManifests(ctx, live, changedOfTalos), syncer.applyExtraManifests(ctx, allOfTalos, extra)); err != nil {
 		return reverted, err
 	}
 
 	return reverted, syncer.pruneObjects(ctx, current, extra)
 }
 
-// mayBeStale reports whether a manifest has a new URL but its old content, as it does after a failed download.
+// mayBeStale reports whether a manifest's download is the same as before its URL changed, as it is if it has failed.
 func (m manifestContent) mayBeStale(manifest configchange.Manifest, sync *nodeops.ManifestSync) bool {
 	return manifest.URL != "" && m.downloads[manifest.Name] == sync.Before.Downloads[manifest.Name]
 }
 
-// applyExtraManifests applies the inline and extra manifests that the sync names. As in Talos, an object belongs to the
-// first manifest that has it.
+// applyExtraManifests applies the user's inline and extra manifests that have changed. As in Talos, only the first
+// definition of an object counts, and Talos' own objects (own) come first.
 func (m manifestSyncer) applyExtraManifests(ctx context.Context, own []map[string]any, extra manifestContent) error {
 	var (
 		changed  []map[string]any
@@ -221,18 +222,18 @@ func (m manifestSyncer) applyExtraManifests(ctx context.Context, own []map[strin
 	)
 
 	due := func(manifest configchange.Manifest) bool { return slices.Contains(m.sync.ExtraManifests, manifest.ID) }
-	earlier := workload.ObjectRefs(own)
+	defined := workload.ObjectRefs(own)
 
 	for i, ref := range workload.ObjectRefs(extra.objects) {
 		switch source := extra.sources[i]; {
 		case !due(source), extra.mayBeStale(source, &m.sync): // it is not applied now
-		case slices.ContainsFunc(earlier, func(other nodeops.ObjectRef) bool { return workload.SameObject(ref, other) }):
+		case slices.ContainsFunc(defined, func(other nodeops.ObjectRef) bool { return workload.SameObject(ref, other) }):
 			shadowed = append(shadowed, ref.Kind+" "+ref.Name)
 		default:
 			changed = append(changed, extra.objects[i])
 		}
 
-		earlier = append(earlier, ref)
+		defined = append(defined, ref)
 	}
 
 	if err := m.backUp(ctx, changed); err != nil {
@@ -265,13 +266,14 @@ func (m manifestSyncer) backUp(ctx context.Context, objects []map[string]any) er
 	return keeperOf(m.scope).keepOverwritten(ctx, found, trial.Rollout, m.now)
 }
 
-// revertObjects reverts what an undone change created or overwrote. Records of older releases lack the time for that.
+// revertObjects deletes the objects that an undone change created, and restores those that it overwrote, except for the
+// current ones. It does nothing if the record does not say when the change began, as in older releases.
 func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.ObjectRef) (reverted nodeops.RevertedObjects, err error) {
-	if m.sync.Introduced.IsZero() || len(m.sync.ToRevert) == 0 {
+	if m.sync.UndoneChangeBegan.IsZero() || len(m.sync.ToRevert) == 0 {
 		return reverted, nil
 	}
 
-	change := workload.UndoneChange{Objects: m.sync.ToRevert, Current: current, Began: m.sync.Introduced}
+	change := workload.UndoneChange{Objects: m.sync.ToRevert, Current: current, Began: m.sync.UndoneChangeBegan}
 	if _, change.Overwritten, err = keeperOf(m.scope).readOverwritten(ctx); err != nil {
 		return reverted, err
 	}
@@ -284,7 +286,8 @@ func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.Obj
 	return reverted, err
 }
 
-// pruneObjects deletes the objects that have left the manifests, if that is enabled and all their content is known.
+// pruneObjects deletes the objects that no manifest defines any more, if the user has enabled that. It waits for all
+// downloads to be current, because an object may have moved to another manifest.
 func (m manifestSyncer) pruneObjects(ctx context.Context, current []nodeops.ObjectRef, extra manifestContent) error {
 	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, &m.sync) })
 	enabled := ptr.Deref(m.scope.TCP.Spec.NodeOperations.PruneManifests, false)

@@ -53,8 +53,8 @@ func (seen observation) withPoll(polled poll) observation {
 	return seen
 }
 
-// checked returns the time of the oldest fact of the safety check. It is zero for work that no rule applies to.
-func (seen observation) checked() time.Time {
+// safetyCheckTime returns the time of the oldest fact of the safety check. It is zero for work that no rule applies to.
+func (seen observation) safetyCheckTime() time.Time {
 	if len(safety.Needs(seen.facts.Disruption.ControlPlane, &seen.facts.State.Record.Work)) == 0 {
 		return time.Time{}
 	}
@@ -74,8 +74,8 @@ type observer struct {
 	hasTask bool
 }
 
-// observeAndDecide returns the next decision, and what it rests on. If it would disrupt the node or advance the
-// operation on facts that are cached or no longer recent, it reads those again, and decides once more.
+// observeAndDecide returns the next decision, and the facts behind it. If the decision would disrupt the node or
+// advance the operation on facts that are cached or no longer recent, it reads those again, and decides once more.
 func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Decision, error) {
 	seen, err := o.observe(ctx)
 	if err != nil {
@@ -106,6 +106,7 @@ func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Deci
 		return seen, decision, err
 	}
 
+	// If the live reads were slow, the time and the drain's progress are outdated in turn.
 	if now := o.scope.Clock.Now(); expiry.Age(seen.facts.Now, now) > expiry.Recent {
 		seen.facts.Now = now
 		seen = o.withDrain(ctx, seen, reads)
@@ -114,6 +115,7 @@ func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Deci
 	return seen, steps.Next(seen.facts), nil
 }
 
+// observe reads the node, and then what the running step needs. An idle Machine gets what starting an operation needs.
 func (o observer) observe(ctx context.Context) (observation, error) {
 	machine := o.stored.machine
 	seen := o.observeNode(ctx)
@@ -136,7 +138,7 @@ func (o observer) observe(ctx context.Context) (observation, error) {
 	facts.WorkloadFacts = readWorkloads(ctx, o.scope, machine, *facts)
 
 	if facts.NeedsOnlyPoll(facts.State.Record.Work) {
-		return o.withStep(ctx, seen, reads&(steps.ReadsHealth|steps.ReadsCanary)), nil
+		return o.withStep(ctx, seen, reads&(steps.ReadsHealth|steps.ReadsCanary)), nil // no safety rule applies
 	}
 
 	seen, err := o.withDisruption(ctx, seen, reads)
@@ -147,7 +149,7 @@ func (o observer) observe(ctx context.Context) (observation, error) {
 	return o.withStep(ctx, seen, reads), nil
 }
 
-// observeNode reads what every step decides from, as does an idle Machine.
+// observeNode polls the node, and collects the facts that every step and an idle Machine need.
 func (o observer) observeNode(ctx context.Context) observation {
 	machine := o.stored.machine
 	verdict := o.scope.Memory.Verdict()
@@ -158,7 +160,7 @@ func (o observer) observeNode(ctx context.Context) observation {
 		Settings:        nodeops.SettingsFor(o.scope.TCP, machine),
 		ExternalManager: o.scope.RunsOutside,
 		State:           o.stored.state,
-		Granted:         o.stored.granted,
+		GrantedID:       o.stored.grantedID,
 		Deleting:        !machine.DeletionTimestamp.IsZero(),
 		Verdict:         verdict,
 		Orders:          verdict.Orders[machine.Name],
@@ -186,7 +188,7 @@ func (o observer) observeNode(ctx context.Context) observation {
 	return seen
 }
 
-// withStep adds what only some steps decide from.
+// withStep adds the facts about the drain, canary pod, installer, health and virtual IP, as far as reads asks for them.
 func (o observer) withStep(ctx context.Context, seen observation, reads steps.Reads) observation {
 	if seen.facts.Deleting {
 		return seen
@@ -228,7 +230,7 @@ func (o observer) withDrain(ctx context.Context, seen observation, reads steps.R
 // takes the lock that an install needs. So it returns true without a query at the start of the step, and while this
 // manager's own install call is running.
 func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
-	if o.hasTask || now.Sub(o.stored.state.Record.Since) <= o.scope.OperationTiming.Grace {
+	if o.hasTask || now.Sub(o.stored.state.Record.Since) <= o.scope.OperationTiming.CallGrace {
 		return true
 	}
 
@@ -237,7 +239,8 @@ func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
 	return installing || err != nil
 }
 
-// withDisruption adds what the step's safety check needs: the other disrupted nodes, and the facts of its Reads.
+// withDisruption adds the input of the safety check: the Nodes that other work disrupts, and the facts that reads
+// names.
 func (o observer) withDisruption(ctx context.Context, seen observation, reads steps.Reads) (observation, error) {
 	machine := o.stored.machine
 	facts := &seen.facts
@@ -252,14 +255,14 @@ func (o observer) withDisruption(ctx context.Context, seen observation, reads st
 
 	for i := range machines {
 		m := &machines[i]
-		entry, leased := o.stored.lease.Entries[m.Name]
+		entry, hasLeaseEntry := o.stored.lease.Entries[m.Name]
 		deleted := !m.DeletionTimestamp.IsZero()
 
-		if scope.IsLeaving(m) && !leased {
-			facts.DeletionWaits = true
+		if scope.IsLeaving(m) && !hasLeaseEntry {
+			facts.DeletionWaits = true // that deletion may need the lease
 		}
 
-		if leased && (deleted || !staysUp(o.scope.Memory, m, entry.Operation)) {
+		if hasLeaseEntry && (deleted || !staysUp(o.scope.Memory, m, entry.Operation)) {
 			disrupted = append(disrupted, entry.Node)
 		}
 	}
@@ -282,9 +285,9 @@ func (o observer) withDisruption(ctx context.Context, seen observation, reads st
 	return seen, nil
 }
 
-// relevantMachines returns the Machines that the safety check needs. A joined worker needs only those that hold a lease
-// entry or are leaving. Any other Machine needs all of them, for etcd or to know whether an API server has ever
-// responded.
+// relevantMachines returns the Machines that the safety check must see. For a joined worker, those that have a lease
+// entry or are being deleted suffice, which saves a list. Any other Machine needs all, for etcd or to know whether an
+// API server has ever responded.
 func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
 	machine := o.stored.machine
 
@@ -318,14 +321,14 @@ func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]cl
 // ended, or runs without a reboot. If in doubt, it returns false.
 func staysUp(memory *scope.Memory, machine *clusterv1.Machine, id string) bool {
 	state, err := memory.StateOf(machine)
-	ended := state.History.Last == id
+	ended := state.History.LastOperation == id
 	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboots()
 
 	return err == nil && (ended || runsWithoutReboot)
 }
 
-// nextLastKnownNode returns the JSON for the Machine's LastKnownNodeAnnotation. It reads the Node only if the provider
-// reports no IP address.
+// nextLastKnownNode returns the new value of LastKnownNodeAnnotation, which keeps the node's name and addresses in case
+// the Machine's status is lost. It reads the Node's addresses only if the provider reports no IP address.
 func nextLastKnownNode(ctx context.Context, s *scope.Scope, object *clusterv1.Machine) string {
 	machine := talos.MachineOf(object)
 	if machine.NodeName == "" || machine.ReportsIP() {
@@ -340,7 +343,7 @@ func nextLastKnownNode(ctx context.Context, s *scope.Scope, object *clusterv1.Ma
 	return machine.NextLastKnown(node.Status.Addresses) // after an error, the Node is empty, so the known addresses stay
 }
 
-// hasNoRoute reports whether this host has a route to none of the Machine's IP addresses. It sends no packet.
+// hasNoRoute reports whether this host has a route to none of the Machine's IP addresses. Dialing UDP sends no packet.
 func hasNoRoute(machine *clusterv1.Machine) bool {
 	var routed []bool
 

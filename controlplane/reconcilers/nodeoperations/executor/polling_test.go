@@ -68,7 +68,7 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), f.Cluster), f.Client.Create(t.Context(), f.TCP)))
 
 		lease := nodeopstest.Must(disruption.Read(t.Context(), f.Client, f.Cluster))
-		scopetest.Must(lease.Replace(t.Context(), f.Client, nil, map[string]disruption.Entry{"w1": {Operation: f.Facts.Granted}}))
+		scopetest.Must(lease.Replace(t.Context(), f.Client, nil, map[string]disruption.Entry{"w1": {Operation: f.Facts.GrantedID}}))
 
 		f.APIReader = scopetest.New().Client // It is empty, so a live read of the Machine fails.
 		_, _, liveReadErr := New(f.Manager, nil, nil).read(t.Context(), client.ObjectKeyFromObject(f.Machine))
@@ -90,7 +90,7 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 		"deleted":                 {Given: scopetest.Deleted, Want: false},
 		"the poll has expired":    {Given: func(*scopetest.Fixture) { polled = scopetest.Now.Add(-finalPollLifetime) }, Want: false},
 	}.Check(t, func(f *scopetest.Fixture) {
-		f.Facts.State.History.Last = scopetest.LastID
+		f.Facts.State.History.LastOperation = scopetest.LastID
 		polled = scopetest.Now
 	}, func(f *scopetest.Fixture) (reused bool) {
 		scopetest.ConnectToRefusingNodes(t, f)
@@ -149,7 +149,7 @@ func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	scopetest.ConnectToRefusingNodes(t, f, f.Machine)
 	scopetest.Must(f.Client.Create(t.Context(), f.Machine))
 
-	a := &actor{scope: f.Scope, store: storeOf(f), seen: observationOf(f)}
+	a := &actor{scope: f.Scope, store: storeOf(f), observed: observationOf(f)}
 	g.Expect(a.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
 	g.Expect(a.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
 }

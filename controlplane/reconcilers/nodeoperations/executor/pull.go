@@ -29,8 +29,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// pull pulls the images of the work and tests the time servers, before the node is disrupted. afresh first removes the
-// images of a failed attempt.
+// pull pulls the images of the work before the node is disrupted, and tests the time servers if the next boot needs
+// them. afresh first removes the images of a failed attempt.
 func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, afresh bool) error {
 	work := &facts.State.Record.Work
 	beginsKubernetesUpgrade := work.Component == configchange.APIServer.String() && !facts.Proven
@@ -41,7 +41,7 @@ func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts
 		}
 	}
 
-	own, err := neededImages(ctx, s, facts)
+	needs, err := neededImages(ctx, s, facts)
 	if err != nil {
 		return err
 	}
@@ -55,8 +55,8 @@ func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts
 		}
 	}
 
-	puller := imagePuller{nodes: s.Talos, afresh: afresh, introduced: work.Introduces}
-	if err := puller.pullWithPeers(ctx, machine.Name, own, peers); err != nil || !own.TimeServer {
+	puller := imagePuller{nodes: s.Talos, afresh: afresh, introduced: work.IntroducedImages}
+	if err := puller.pullWithPeers(ctx, machine.Name, needs, peers); err != nil || !needs.TimeServer {
 		return err
 	}
 
@@ -85,6 +85,8 @@ func (p imagePuller) pullWithPeers(ctx context.Context, machine string, own mach
 	return cmp.Or(ownErr, cmp.Or(peerErrs...))
 }
 
+// pullFor pulls the images to one node. Talos never pulls a tag twice, so with p.afresh it first removes the old
+// copies.
 func (p imagePuller) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
 	if p.afresh {
 		failed := machineconfig.BootNeeds{
@@ -127,6 +129,7 @@ func removeUnused(ctx context.Context, nodes *talos.Nodes, machine string, needs
 	}
 
 	for _, image := range nodeops.Without(slices.Concat(needs.SystemImages, needs.PodImages), slices.Concat(used.SystemImages, used.PodImages)) {
+		// Unknown lists the default images whose tag Ichor does not know for the running Talos, so any tag may be in use.
 		mayBeUsed := func(unknown version.Image) bool { return strings.HasPrefix(image, string(unknown)+":") }
 		if slices.ContainsFunc(used.Unknown, mayBeUsed) {
 			continue
@@ -140,14 +143,15 @@ func removeUnused(ctx context.Context, nodes *talos.Nodes, machine string, needs
 	return nil
 }
 
-// otherUpgrades returns the images that the other control-plane Machines need for a Kubernetes upgrade, by their names.
+// otherUpgrades returns, by Machine, the images of the Kubernetes upgrades that are due on the other control-plane
+// nodes.
 func otherUpgrades(ctx context.Context, s *scope.Scope, machine string) (map[string]machineconfig.BootNeeds, error) {
 	machines, err := s.Machines(ctx)
 	others := map[string]machineconfig.BootNeeds{}
 
 	for i := range machines {
 		m := &machines[i]
-		if m.Name == machine || !util.IsControlPlaneMachine(m) || !m.DeletionTimestamp.IsZero() || nodeops.SettingsFor(s.TCP, m).Hold.Blocks() {
+		if m.Name == machine || !util.IsControlPlaneMachine(m) || !m.DeletionTimestamp.IsZero() || nodeops.SettingsFor(s.TCP, m).Prohibition.Blocks() {
 			continue
 		}
 
@@ -176,7 +180,8 @@ func install(ctx context.Context, s *scope.Scope, machine string, facts steps.Op
 	return s.Talos.InstallUpgrade(ctx, machine, work.Installer, work.Target.Version, once)
 }
 
-// neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster.
+// neededImages returns the images to pull for the work: those of Kubernetes components, the installer unless it has
+// already run, and for a Talos upgrade, those that the node needs to boot and rejoin the cluster.
 func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (needs machineconfig.BootNeeds, err error) {
 	work := &facts.State.Record.Work
 
@@ -223,7 +228,7 @@ func bootNeeds(ctx context.Context, s *scope.Scope, config []byte, release strin
 	return needs, err
 }
 
-// readyOn returns the Machines last seen ready on a release. The control plane shows more images, so it comes first.
+// readyOn names the Machines that are ready on a Talos release, the control plane first, because it runs more images.
 func readyOn(ctx context.Context, s *scope.Scope, release string) ([]string, error) {
 	var controlPlane, workers []string
 
@@ -244,6 +249,7 @@ func readyOn(ctx context.Context, s *scope.Scope, release string) ([]string, err
 	return slices.Concat(controlPlane, workers), err
 }
 
+// withComponents adds images by component name. The kubelet is a Talos service, and the other components are pods.
 func withComponents(needs machineconfig.BootNeeds, images map[string]string) machineconfig.BootNeeds {
 	for _, component := range slices.Sorted(maps.Keys(images)) {
 		if image := images[component]; component == configchange.Kubelet.String() {
@@ -281,7 +287,7 @@ func requireTimeServer(ctx context.Context, nodes *talos.Nodes, machine string) 
 	}
 }
 
-// requireServedAPIs keeps a Kubernetes upgrade from beginning while it would remove APIs that clients use.
+// requireServedAPIs returns an error if the Kubernetes upgrade would remove APIs that clients still request.
 func requireServedAPIs(ctx context.Context, s *scope.Scope, currentVersion string) error {
 	removal := controlplane.APIRemovalOf(&s.TCP.Spec, currentVersion, s.ControlPlaneVersion())
 	if !removal.NeedsCheck() {

@@ -48,7 +48,8 @@ func (s *stateStore) save(ctx context.Context, seen observation, next nodeops.St
 	}
 }
 
-// write stores a state, provided that nothing has changed the Machine since it was read.
+// write stores next in the Machine's annotations, along with those that describe the node. It fails with a conflict if
+// the Machine has changed since it was read.
 func (s *stateStore) write(ctx context.Context, seen observation, next nodeops.State) error {
 	seen.facts.State = s.state
 	next.Record.Timeout = seen.facts.TimeoutOf(next)
@@ -82,17 +83,17 @@ func (s *stateStore) write(ctx context.Context, seen observation, next nodeops.S
 	return nil
 }
 
-// once returns the guard for a Talos call that must not be repeated. The call is made only after the next state has
+// onceGuard returns the guard for a Talos call that must not be repeated. The call is made only after the next state has
 // been stored on the Machine, and only while the safety check that allowed it is still recent.
-func (s *stateStore) once(seen observation, next nodeops.State) talos.Once {
-	return talos.Once{BootID: seen.facts.Node.BootID, Checked: seen.checked(), Claim: func(ctx context.Context) error {
+func (s *stateStore) onceGuard(seen observation, next nodeops.State) talos.Once {
+	return talos.Once{BootID: seen.facts.Node.BootID, Checked: seen.safetyCheckTime(), Claim: func(ctx context.Context) error {
 		return s.claim(ctx, seen, next.At(next.Record.Step, s.scope.Clock.Now()))
 	}}
 }
 
-// claim stores the state that precedes a call to the node. It fails if the Cluster is paused, because clusterctl move
-// then copies the Machines. It reads the pause live, except for light work on a worker, for which the scheduler has
-// just checked it. If the write then conflicts, something has changed, so the live read follows after all.
+// claim stores the state that must precede a call to the node. It fails if the Cluster is paused, because clusterctl
+// move may then be copying the Machines. It reads the pause live. Light work on a worker first tries the cache instead,
+// to save a request on every node: the scheduler has just read the pause live.
 func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.State) error {
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(s.machine)
 
@@ -113,7 +114,8 @@ func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.S
 	return s.save(ctx, seen, next)
 }
 
-// refresh rereads the Machine after a conflict. The write may be retried if the spec and the state are unchanged.
+// refresh rereads the Machine after a conflict, and reports whether its spec and state are unchanged, so that a retry
+// is safe.
 func (s *stateStore) refresh(ctx context.Context) bool {
 	live := &clusterv1.Machine{}
 	if err := s.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(s.machine), live); err != nil {
@@ -133,7 +135,8 @@ func (s *stateStore) refresh(ctx context.Context) bool {
 	return true
 }
 
-// annotateConfig records which config the node runs, for drift detection and for the status of patches and TalosStorages.
+// annotateConfig records on an idle Machine which config its node runs, and from which input objects. Drift detection
+// and the status of patches and TalosStorages use that. An empty list means that the inputs are unknown.
 func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosControlPlane, polled poll, before, next nodeops.State) error {
 	switch trial := &next.History.Trial; {
 	case next.Running():
@@ -171,11 +174,11 @@ func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosCont
 // annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's
 // consent to overwrite disks once that has been used, because a device path may name another disk after the next boot.
 func annotateVolumes(annotations map[string]string, polled poll, before, next nodeops.State) error {
-	if next.Running() || polled.Node.Active == nil {
+	if unreachable := polled.Node.Active == nil; unreachable || next.Running() {
 		return nil
 	}
 
-	if before.Record.Work.Formats && nodeops.Hash(polled.Node.Active) == before.Record.Work.ConfigHash {
+	if applied := nodeops.Hash(polled.Node.Active) == before.Record.Work.ConfigHash; applied && before.Record.Work.Formats {
 		delete(annotations, controlplanev1.OverwriteDisksAnnotation)
 	}
 
@@ -211,8 +214,8 @@ func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled poll
 	}
 }
 
-// completeUpdate brings the specs of a control-plane Machine and its TalosConfig up to date once the node runs the new
-// config.
+// completeUpdate ends the in-place update of a control-plane Machine: once its node runs the new config, it copies the
+// TalosControlPlane's spec to the TalosConfig, and its version to the Machine.
 func completeUpdate(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, polled poll) error {
 	if !polled.Assessment.InSync || !updatesInPlace(s, machine, polled.config) {
 		return nil

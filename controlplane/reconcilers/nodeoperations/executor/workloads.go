@@ -22,14 +22,13 @@ import (
 
 const workloadsTimeout = 30 * time.Second
 
-// readWorkloads lists the workloads that the operation may affect. In later steps, it finds those of them that have yet
-// to recover.
+// readWorkloads lists the workloads that the step is about to affect, or after the change, those that are unavailable.
 func readWorkloads(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) steps.WorkloadFacts {
 	reader := newWorkloadReader(s, machine, facts)
 
 	switch reads := facts.Reads(); {
 	case facts.Deleting || !machine.Status.NodeRef.IsDefined(): // it has no workloads to check
-	case facts.State.Record.Work.RotatesKubernetesCA(): // pods are expected to fail, and only finishing the phase repairs them
+	case facts.State.Record.Work.RotatesKubernetesCA(): // pods lose the API until the rotation restarts them, so check none
 	case reads.Has(steps.ReadsWorkloads):
 		affected, err := reader.affected(ctx)
 		if err != nil {
@@ -87,15 +86,16 @@ func (r workloadReader) affected(ctx context.Context) ([]nodeops.Workload, error
 		return nil, err
 	}
 
-	// Every Kubernetes upgrade applies Talos' own manifests, so none of their workloads is really new.
+	// Talos' own manifests are applied at every Kubernetes upgrade. A workload of theirs that has no available pod (New)
+	// was thus broken or unused before, and is left out.
 	ofTalos, ownErr := availability.InManifests(ctx, objects, r.now)
 	ofUser, extraErr := availability.InManifests(ctx, extra.objects, r.state.History.Trial.Manifests.Since)
 
 	return append(slices.DeleteFunc(ofTalos, func(w nodeops.Workload) bool { return w.New }), ofUser...), cmp.Or(ownErr, extraErr)
 }
 
-// outages returns the workloads that are unavailable or unread. In try mode, its timeout is short, so that a dead
-// endpoint cannot delay an undo.
+// outages returns those of the workloads that are unavailable or could not be read. In try mode and between operations,
+// its timeout is short, so that a dead endpoint cannot delay an undo.
 func (r workloadReader) outages(ctx context.Context, workloads []nodeops.Workload) (outages nodeops.Outages) {
 	if len(workloads) == 0 {
 		return nil
@@ -121,7 +121,7 @@ func (r workloadReader) outages(ctx context.Context, workloads []nodeops.Workloa
 	return outages
 }
 
-// stranded returns the workloads that would have no Node left after the change of the Node's labels and taints.
+// stranded names the workloads that no Node could run once all nodes have their pending labels and taints.
 func (r workloadReader) stranded(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, workloadsTimeout)
 	defer cancel()
@@ -143,7 +143,7 @@ func (r workloadReader) stranded(ctx context.Context) ([]string, error) {
 	})
 }
 
-// readStartFacts reads what is needed only once, just before a config change starts.
+// readStartFacts reads the facts that are needed only to start a config change. They are empty at any other time.
 func readStartFacts(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) (start steps.StartFacts) {
 	if !facts.StartsChange() || !machine.Status.NodeRef.IsDefined() {
 		return start
@@ -154,7 +154,7 @@ func readStartFacts(ctx context.Context, s *scope.Scope, machine *clusterv1.Mach
 		node, _ := s.CachedNode(ctx, s.NodeName(machine))
 		start.Interruptible = metav1.HasLabel(node.ObjectMeta, clusterv1.InterruptibleLabel)
 	} else if facts.Assessment.Work.Component != "" {
-		others, _ := otherUpgrades(ctx, s, machine.Name) // An error only costs a run of the canary.
+		others, _ := otherUpgrades(ctx, s, machine.Name) // after an error, the node merely runs a needless canary pod
 		start.LastToUpgrade = len(others) == 0
 	}
 

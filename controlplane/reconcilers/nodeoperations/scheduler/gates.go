@@ -56,18 +56,18 @@ func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	return s.AnnotateTCP(ctx, controlplanev1.GatesOpenAnnotation, v.Now.UTC().Format(time.RFC3339Nano))
 }
 
-// holdDeletions keeps a pre-drain deletion hook on all Machines while any gate holds deletions. It releases deleted
-// Machines one at a time, so that the gates reflect one removal before the next.
+// holdDeletions keeps a pre-drain deletion hook on all Machines while any gate has deletions: Hold. It removes the hook
+// from deleted Machines one at a time, so that the gates reflect one removal before the next.
 func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
 	wanted := len(gates) > 0 && !s.Deleting()
 
 	var waiting []schedule.Deletion
 
-	for i := range v.all {
-		m := &v.all[i]
+	for i := range v.allMachines {
+		m := &v.allMachines[i]
 		deleted := !m.DeletionTimestamp.IsZero()
-		provisioned := m.Spec.ProviderID != ""
+		provisioned := m.Spec.ProviderID != "" // a Machine that never had a node need not wait
 
 		if wanted && deleted && provisioned {
 			waiting = append(waiting, deletionOf(m, v.lease))
@@ -95,20 +95,21 @@ func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 
 func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion {
 	return schedule.Deletion{
-		Machine: m.Name, Held: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
-		Leased:     lease.Entries[m.Name].Operation == disruption.Deletion,
-		NeedsLease: util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
-		Dead:       !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition),
+		Machine: m.Name, HasGatesHook: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
+		Leased:       lease.Entries[m.Name].Operation == disruption.Deletion,
+		NeedsLease:   util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
+		NodeNotReady: !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition),
 	}
 }
 
-// releaseDeletion removes the gates' hook from the next deleted Machine if nothing blocks that, and otherwise reports what does.
+// releaseDeletion removes the gates' hook from the next deleted Machine, once the gates are open and no other deletion
+// or reboot is running. Until then, it puts the cause into the view, for the plan.
 func releaseDeletion(ctx context.Context, s *scope.Scope, v *clusterView, gates []controlplanev1.Gate, waiting []schedule.Deletion) error {
 	var rebooting string
 
 	for i := range v.Machines {
 		if m := &v.Machines[i]; m.Leased && !m.Deleting && m.Work().Reboots() {
-			rebooting = max(rebooting, m.Name)
+			rebooting = max(rebooting, m.Name) // any one will do, as long as the message is stable
 		}
 	}
 
@@ -126,13 +127,13 @@ func releaseDeletion(ctx context.Context, s *scope.Scope, v *clusterView, gates 
 
 	if !blocker.Blocks() {
 		return objects.UnlessExpired(ctx, s.Clock, checked, func(ctx context.Context) error {
-			return setDeletionHook(ctx, s.Client, v.objects[next], controlplanev1.GatesHookAnnotation, false)
+			return setDeletionHook(ctx, s.Client, v.machineByName[next], controlplanev1.GatesHookAnnotation, false)
 		})
 	}
 
 	for i := range v.Machines {
 		if m := &v.Machines[i]; m.Name == next && m.Deletion.Reason == controlplanev1.PlanMachineDeletingReason {
-			m.Deletion = blocker
+			m.Deletion = blocker // this replaces only the generic reason
 		}
 	}
 
@@ -157,7 +158,7 @@ func setDeletionHook(ctx context.Context, c client.Client, machine *clusterv1.Ma
 	return client.IgnoreNotFound(c.Patch(ctx, changed, objects.IfUnchanged(machine)))
 }
 
-// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs, which no deleted Cluster runs.
+// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs. A deleted Cluster runs no such Job.
 func dropAfterRebootHooks(ctx context.Context, c client.Client, machines []clusterv1.Machine) error {
 	for i := range machines {
 		if err := setDeletionHook(ctx, c, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {

@@ -40,9 +40,9 @@ import (
 type clusterView struct {
 	schedule.Input
 
-	all     []clusterv1.Machine
-	objects map[string]*clusterv1.Machine
-	lease   *disruption.Lease
+	allMachines   []clusterv1.Machine
+	machineByName map[string]*clusterv1.Machine
+	lease         *disruption.Lease
 
 	// finished names the Machines whose lease entries can be released, and wake the Machines whose executors must run again.
 	finished, wake []string
@@ -72,8 +72,10 @@ func (v *clusterView) admit() (admissions []schedule.Admission) {
 	return admissions
 }
 
+// observeCluster reads the lease and all Machines, and renews the Connection that the executors share. If no node can
+// be assessed, the view's problem says why.
 func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
-	v := &clusterView{objects: map[string]*clusterv1.Machine{}}
+	v := &clusterView{machineByName: map[string]*clusterv1.Machine{}}
 	v.Now = s.Clock.Now()
 	v.Spec = s.TCP.Spec.NodeOperations
 
@@ -86,7 +88,7 @@ func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 		return nil, err
 	}
 
-	v.all, err = s.Machines(ctx)
+	v.allMachines, err = s.Machines(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -95,14 +97,14 @@ func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 		return v, nil
 	}
 
-	for i := range v.all {
-		v.objects[v.all[i].Name] = &v.all[i]
+	for i := range v.allMachines {
+		v.machineByName[v.allMachines[i].Name] = &v.allMachines[i]
 	}
 
-	// The results are read before the revision, so that none can be newer than the revision that it is compared with.
-	results := s.Memory.ResultsOf(v.objects)
+	// Read the executors' results before connect computes the inputs' revision, so that no result is newer than that.
+	results := s.Memory.ResultsOf(v.machineByName)
 
-	s.Connection, v.problem = s.connect(ctx, v.all)
+	s.Connection, v.problem = s.connect(ctx, v.allMachines)
 	if v.problem == nil {
 		s.addMachines(ctx, v, results)
 	}
@@ -112,12 +114,14 @@ func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 	return v, nil
 }
 
+// addMachines adds each Machine that node operations cover to the view, with its Node and its executor's last result.
+// It also records in the Connection which changes the nodes have been healthy with.
 func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[string]scope.Result) {
 	nodes, err := s.nodesByName(ctx)
 	v.Disconnected = err != nil
-	v.ControlPlaneChanging = controlPlaneChanging(s.TCP, v.all)
-	v.NeverServed = s.NeverServed(v.all)
-	v.Machines = make([]nodeops.Machine, 0, len(v.all))
+	v.ControlPlaneChanging = controlPlaneChanging(s.TCP, v.allMachines)
+	v.NeverServed = s.NeverServed(v.allMachines)
+	v.Machines = make([]nodeops.Machine, 0, len(v.allMachines))
 
 	v.tainted = make(map[string]bool, len(nodes))
 	for name, node := range nodes {
@@ -125,20 +129,20 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 	}
 
 	kubelets := map[string]bool{}
-	for i := range v.all {
-		kubelets[scope.NodeInfo(&v.all[i]).KubeletVersion] = true
+	for i := range v.allMachines {
+		kubelets[scope.NodeInfo(&v.allMachines[i]).KubeletVersion] = true
 	}
 
-	for i := range v.all {
-		object := &v.all[i]
+	for i := range v.allMachines {
+		object := &v.allMachines[i]
 		if _, leased := v.lease.Entries[object.Name]; !nodeops.Covers(object) && !leased {
 			continue
 		}
 
 		m := s.machineOf(v, object, results[object.Name])
 		m.Unjoined = !object.Status.NodeRef.IsDefined() && !results[m.Name].Ready
-		known := talos.MachineOf(object)
-		m.IsEndpoint = slices.ContainsFunc(known.KnownAddresses(), func(a clusterv1.MachineAddress) bool {
+		talosMachine := talos.MachineOf(object)
+		m.IsEndpoint = slices.ContainsFunc(talosMachine.KnownAddresses(), func(a clusterv1.MachineAddress) bool {
 			return a.Address == s.Cluster.Spec.ControlPlaneEndpoint.Host
 		})
 
@@ -156,7 +160,7 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 		v.Machines = append(v.Machines, m)
 	}
 
-	v.markManager(ptr.Deref(s.own.managerNode, ""))
+	v.markManager(ptr.Deref(s.remembered.managerNode, ""))
 }
 
 func (s *pass) nodesByName(ctx context.Context) (map[string]*corev1.Node, error) {
@@ -190,9 +194,9 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *c
 
 // locateManager finds the node on which the manager's own Pod runs, if any. A Pod never moves, so once is enough.
 func (s *pass) locateManager(ctx context.Context, v *clusterView) {
-	if s.Pod.UID != "" && s.own.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
+	if s.Pod.UID != "" && s.remembered.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
 		if node, err := s.ReadManagerNode(ctx); err == nil {
-			s.own.managerNode = &node
+			s.remembered.managerNode = &node
 			v.markManager(node)
 		} else {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether the manager runs in the cluster; retrying")
@@ -206,14 +210,14 @@ func (v *clusterView) markManager(node string) {
 	}
 }
 
-// machineOf converts a Machine and its last assessment. It also notes in the view whether its lease entry can be
-// released, or its assessment is stale.
+// machineOf combines a Machine with its executor's last result. It also records in the view whether its lease entry can
+// be released (finished), and whether the result predates the current inputs or the last operation (stale).
 func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
 	state, err := s.Memory.StateOf(object)
 	v.problem = cmp.Or(v.problem, err)
 
 	entry, leased := v.lease.Entries[object.Name]
-	if leased && entry.Operation == state.History.Last {
+	if leased && entry.Operation == state.History.LastOperation {
 		v.finished = append(v.finished, object.Name)
 		leased = false
 	}
@@ -226,7 +230,7 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 
 	hasNode := object.Status.NodeRef.IsDefined()
 	newInputs := last.Basis != s.Basis(object)
-	newOperation := last.LastOperation != state.History.Last && !m.Leased
+	newOperation := last.LastOperation != state.History.LastOperation && !m.Leased
 
 	if !hasNode {
 		m.Assessment = assessmentWithoutNode(last, !newInputs && !newOperation)
@@ -234,7 +238,7 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 
 	m.Assessment.Problem = cmp.Or(m.Assessment.Problem, s.Path.Waiting(m.Name))
 
-	// A Machine that is still being provisioned can take long to poll, so nothing waits for its result.
+	// Scheduling waits for a stale result only if the Machine has a Node, because polling any other can take long.
 	switch {
 	case m.Deleting: // it is no longer assessed
 	case newInputs:
@@ -294,8 +298,8 @@ func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) n
 	return nodeops.Blocker{}
 }
 
-// assessmentWithoutNode limits the assessment of a Machine without a Node to config changes. It must join before it is
-// upgraded or rebooted on request.
+// assessmentWithoutNode returns the assessment for a Machine that has no Node yet. It may get a config change, which
+// may let it join, but no upgrade or reboot. current is false if the last result is outdated.
 func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	waiting := nodeops.Blocked(controlplanev1.NodesUnknownReason, nodeops.NoNodeYet)
 	if last.ServiceError != "" {
@@ -308,7 +312,7 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	case !current: // its last assessment is out of date
 	case last.Work.Kind == nodeops.KindConfig:
 		assessment = last.Assessment
-		assessment.Target = assessment.Current
+		assessment.Target = assessment.Current // no upgrade
 	case !last.InSync && last.Problem.Blocks() && last.Problem.Reason != controlplanev1.NodesUnknownReason:
 		assessment.Problem = last.Problem
 	}
@@ -322,7 +326,7 @@ func withValues(revision nodeops.Revision, machines []clusterv1.Machine) nodeops
 
 	for i := range machines {
 		for name, value := range values.OfMachine(machines[i].Annotations) {
-			if strings.Contains(name, ".values.") {
+			if setByUser := strings.Contains(name, ".values."); setByUser {
 				edited = append(edited, machines[i].Name+" "+name+" "+value)
 			}
 		}
@@ -337,7 +341,7 @@ func withValues(revision nodeops.Revision, machines []clusterv1.Machine) nodeops
 	return nodeops.Revision(nodeops.Digest(append(edited, string(revision))...))
 }
 
-// connect builds the connection for the current Machines and inputs.
+// connect builds what the executors share: the secrets, the revision of all inputs, the upgrade path and Talos clients.
 func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scope.Connection, error) {
 	state, err := s.deps.Secrets.State(ctx, s.Cluster)
 
@@ -369,7 +373,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		return nil, err
 	}
 
-	// Accepting Talos' defaults changes no generation.
+	// The user can accept the loss of a TalosClusterConfig by removing an annotation, which changes no generation.
 	if lost := machineconfig.LostClusterConfig(s.Cluster, config); lost != nil {
 		c.Revision = c.Revision.With(lost.Error())
 	}
@@ -381,7 +385,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 	c.Revision = withValues(c.Path.Revise(c.Revision), machines)
 
 	if s.Connection != nil && s.Revision == c.Revision {
-		c.Bundle = s.Bundle
+		c.Bundle = s.Bundle // unchanged, so skip parsing it
 	} else {
 		c.Bundle, err = s.deps.Secrets.Read(state.Bundle)
 		if err != nil {
@@ -389,11 +393,11 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		}
 	}
 
-	known := make([]talos.Machine, len(machines))
+	talosMachines := make([]talos.Machine, len(machines))
 	for i := range machines {
-		known[i] = talos.MachineOf(&machines[i])
-		if len(known[i].Addresses) == 0 {
-			known[i].Addresses = s.Memory.UnjoinedNode(known[i].Name).Addresses
+		talosMachines[i] = talos.MachineOf(&machines[i])
+		if len(talosMachines[i].Addresses) == 0 {
+			talosMachines[i].Addresses = s.Memory.UnjoinedNode(talosMachines[i].Name).Addresses
 		}
 
 		if scope.IsLeaving(&machines[i]) {
@@ -403,7 +407,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader, SecretValues: s.deps.inputs.SecretValues}
 
-	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.CARotation, known)
+	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.CARotation, talosMachines)
 	if err != nil {
 		return nil, err
 	}

@@ -44,16 +44,17 @@ func (s *pass) settings() string {
 	return fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.Cluster.Annotations, s.TCP.Generation, annotations)
 }
 
+// keepPass remembers a full pass if light work waits for a slot, so that continuePass can go on from it.
 func (s *pass) keepPass(v *clusterView) {
 	if v.queue != nil {
-		s.own.pass = &keptPass{clusterView: v, settings: s.settings(), began: v.Now}
+		s.remembered.pass = &keptPass{clusterView: v, settings: s.settings(), began: v.Now}
 	}
 }
 
-// continuePass avoids a full pass while light work only waits for slots (see keptPass): it gives free slots to waiting
-// Machines. It returns when to call it again, or zero if a full pass is due.
+// continuePass saves a full pass over all Machines while light work only waits for one of its limited slots: it gives
+// the free slots to waiting Machines. It returns when to call it again, or zero if a full pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
-	kept := s.own.pass
+	kept := s.remembered.pass
 	if kept == nil {
 		return 0
 	}
@@ -69,17 +70,18 @@ func (s *pass) continuePass(ctx context.Context) time.Duration {
 
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(4).Info("Reading all Machines again", "reason", err)
-		s.own.pass = nil
+		s.remembered.pass = nil
 
 		return 0
 	}
 
-	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.own.vitals.time), scope.BatchDelay)
+	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.remembered.vitals.time), scope.BatchDelay) // when the health reading expires
 }
 
-// watchAgain repeats the rollout watch once its health reading is old. It returns errOutdated if the result differs.
+// watchAgain checks that the kept pass is still valid, once its reading of the cluster's health has expired. It returns
+// errOutdated if a full pass is due anyway, or if a node's health or the verdict of the rollout watch has changed.
 func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
-	if s.Clock.Since(s.own.vitals.time) < s.watcher.vitalsLifetime() {
+	if s.Clock.Since(s.remembered.vitals.time) < s.watcher.vitalsLifetime() {
 		return nil
 	}
 
@@ -139,19 +141,20 @@ func (s *pass) refill(ctx context.Context, kept *keptPass) error {
 
 	kept.nextRefill = s.Clock.Now().Add(refillDelay)
 
-	admissions, valid := kept.queue.Admit(s.Clock.Now(), checkGates(ctx, s.Scope, s.TCP.Spec.NodeOperations.Gates))
+	admissions, queueStillValid := kept.queue.Admit(s.Clock.Now(), checkGates(ctx, s.Scope, s.TCP.Spec.NodeOperations.Gates))
 	if s.mustYield(ctx, admissions) {
 		return errOutdated
 	}
 
-	if err := kept.lease.Replace(ctx, s.Client, finished, grantsOf(admissions)); err != nil || valid {
+	if err := kept.lease.Replace(ctx, s.Client, finished, grantsOf(admissions)); err != nil || queueStillValid {
 		return err
 	}
 
 	return errOutdated
 }
 
-// update tells the queue about a Machine that has changed, and reports whether its lease entry can be released.
+// update gives the queue the new state of a changed Machine, and reports whether its lease entry can be released. It
+// returns errOutdated if the change is more than the progress of light work.
 func (s *pass) update(ctx context.Context, kept *keptPass, name string) (finished bool, _ error) {
 	object := &clusterv1.Machine{}
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Key.Namespace, Name: name}, object, client.UnsafeDisableDeepCopy); err != nil {
@@ -163,7 +166,7 @@ func (s *pass) update(ctx context.Context, kept *keptPass, name string) (finishe
 		return false, err
 	}
 
-	v := &clusterView{lease: kept.lease}
+	v := &clusterView{lease: kept.lease} // collects what machineOf finds out about this one Machine
 	polled := s.Memory.Result(name)
 	m := s.machineOf(v, object, polled)
 	v.addHealth(&m, polled, node)

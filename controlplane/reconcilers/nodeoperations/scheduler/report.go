@@ -48,13 +48,13 @@ func init() { ctrlmetrics.Registry.MustRegister(nodesGauge, endpointGauge) }
 type reporter struct {
 	*scope.Scope
 
-	own         *memory
+	remembered  *memory
 	leaderLease string
 }
 
 // report adds what concerns the whole cluster to the plan, and publishes it.
 func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan) error {
-	uncovered, err := s.Uncovered(ctx, v.all)
+	uncovered, err := s.Uncovered(ctx, v.allMachines)
 	if err != nil {
 		return err
 	}
@@ -79,11 +79,12 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 	return s.publish(ctx, plan)
 }
 
-// untilPublishing returns how long a plan with that many rows must wait if only its details have changed.
+// untilPublishing returns how long until a plan with that many rows may be written again. Larger plans wait longer.
 func (s reporter) untilPublishing(rows int) time.Duration {
-	return max(publishInterval, time.Duration(rows)*publishPerNode) - s.Clock.Since(s.own.published)
+	return max(publishInterval, time.Duration(rows)*publishPerNode) - s.Clock.Since(s.remembered.published)
 }
 
+// publish writes the plan if it has changed. A new reason is written at once, and other changes at a limited rate.
 func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 	plan = plan.ForCluster(s.Key.Namespace, s.Key.Name)
 	plan.Leader = s.leaderLease
@@ -110,7 +111,7 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 		return err
 	}
 
-	s.own.published = s.Clock.Now()
+	s.remembered.published = s.Clock.Now()
 
 	// Routine reasons get no event here, because the executor reports progress in events of the Machines.
 	if row := reasons.Of(plan.Reason); !row.Routine() && summary.Message != plan.Message {
@@ -126,7 +127,7 @@ func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
 	}})
 
-	nodesGauge.WithLabelValues(s.Key.Namespace, s.Key.Name, "", controlplanev1.NodesUnknownReason).Set(float64(len(v.all)))
+	nodesGauge.WithLabelValues(s.Key.Namespace, s.Key.Name, "", controlplanev1.NodesUnknownReason).Set(float64(len(v.allMachines)))
 
 	return err
 }
@@ -148,9 +149,10 @@ type storageWarnings struct {
 	expires    time.Time
 }
 
-// unprotectedData returns the warnings of storage checks that do not block. After an error, it returns the last ones.
+// unprotectedData returns warnings about volumes that a reboot could endanger, from the storage checks that only warn.
+// The search is costly, so it returns the last result until that expires or the spec changes, and after an error.
 func (s reporter) unprotectedData(ctx context.Context) []string {
-	last := &s.own.storageWarnings
+	last := &s.remembered.storageWarnings
 	now := s.Clock.Now()
 	if last.generation == s.TCP.Generation && now.Before(last.expires) {
 		return last.messages

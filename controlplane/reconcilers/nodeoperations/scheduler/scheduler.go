@@ -84,8 +84,8 @@ type memory struct {
 type pass struct {
 	*scope.Scope
 
-	deps Dependencies
-	own  *memory
+	deps       Dependencies
+	remembered *memory
 
 	watcher   watcher
 	reporter  reporter
@@ -112,14 +112,14 @@ func (r *Scheduler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 	}
 
 	stored, _ := r.memories.LoadOrStore(s.Key, &memory{})
-	own, _ := stored.(*memory)
-	pass := newPass(s, r.deps, own)
+	remembered, _ := stored.(*memory)
+	pass := newPass(s, r.deps, remembered)
 
-	if wait := pass.continuePass(ctx); wait > 0 {
+	if wait := pass.continuePass(ctx); wait > 0 { // no full pass is needed yet
 		return ctrl.Result{RequeueAfter: wait}, nil
 	}
 
-	if wait := time.Until(own.nextPass); wait > 0 {
+	if wait := time.Until(remembered.nextPass); wait > 0 { // full passes are rate-limited
 		return ctrl.Result{RequeueAfter: wait}, nil
 	}
 
@@ -135,7 +135,8 @@ func (r *Scheduler) forget(cluster client.ObjectKey) {
 	snapshots.DeleteMetrics(cluster)
 }
 
-// schedule runs a full pass: it reads all Machines, watches the rollouts, updates the lease, and publishes the plan.
+// schedule runs a full pass: it reads all Machines, evaluates the rollouts, grants lease entries, and publishes the
+// plan. While an executor's result is stale, it grants and publishes nothing; that executor triggers the next pass.
 func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	poll := ctrl.Result{RequeueAfter: s.PollInterval}
 
@@ -146,14 +147,14 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 		return poll, err
 	}
 
-	defer func() { s.own.nextPass = time.Now().Add(time.Duration(len(v.all)) * delayPerMachine) }()
+	defer func() { s.remembered.nextPass = time.Now().Add(time.Duration(len(v.allMachines)) * delayPerMachine) }()
 
 	if err := holdDeletions(ctx, s.Scope, v); err != nil {
 		return poll, err
 	}
 
 	if s.Deleting() {
-		return poll, dropAfterRebootHooks(ctx, s.Client, v.all)
+		return poll, dropAfterRebootHooks(ctx, s.Client, v.allMachines)
 	}
 
 	s.snapshots.TakeIfDue(ctx)
@@ -214,8 +215,8 @@ func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) b
 	return startsNewWork && workload.HeldElsewhere(ctx, s.Client, s.ClusterCache, s.Cluster)
 }
 
-// admit decides which Machines start now. It decides again after each costly check (gates, etcd, Longhorn, snapshot),
-// which it makes only if some Machine would otherwise start.
+// admit decides which Machines start now. The gates, the safety rules and the etcd snapshot are costly to check. So it
+// first decides without them, and only if some Machine would start does it check them and decide again.
 func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
 	// Nothing starts until all Machines are assessed, or a worker could overtake the control plane.
 	if v.stale || v.problem != nil {
@@ -251,7 +252,7 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 	}
 
 	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
-		return read.DisruptionOf(s.Scope, v.objects[m.Name], m.Work(), disrupted).Check()
+		return read.DisruptionOf(s.Scope, v.machineByName[m.Name], m.Work(), disrupted).Check()
 	}
 
 	admissions = v.admit()
@@ -276,7 +277,7 @@ func (s *pass) readFacts(ctx context.Context, v *clusterView) (*scope.Safety, er
 
 			// Any one Machine suffices, because it only leads to the namespace of the cluster's Longhorn.
 			if facts.Machine == nil && m.Work().Reboots() {
-				facts.Machine = v.objects[m.Name]
+				facts.Machine = v.machineByName[m.Name]
 			}
 		}
 	}
@@ -300,7 +301,8 @@ func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	return entries
 }
 
-// updateTaints keeps evicted pods off the Nodes that await a reboot. After a timeout, the next pass does the rest.
+// updateTaints taints the Nodes that await a reboot, to keep evicted pods off them. After a timeout, the next pass goes
+// on.
 func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []schedule.Admission) error {
 	changes := schedule.TaintChanges(admissions, v.tainted)
 	if len(changes) == 0 || v.Verdict.EndpointFails {
@@ -326,7 +328,7 @@ func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []sc
 
 // rotateAndReport advances a CA rotation if it is due, and publishes the plan.
 func (s *pass) rotateAndReport(ctx context.Context, v *clusterView, plan schedule.Plan) error {
-	decision, err := rotation.New(s.Scope, s.deps.Secrets, v.all).Advance(ctx, &v.Input)
+	decision, err := rotation.New(s.Scope, s.deps.Secrets, v.allMachines).Advance(ctx, &v.Input)
 
 	switch {
 	case apierrors.IsConflict(err):
@@ -338,7 +340,8 @@ func (s *pass) rotateAndReport(ctx context.Context, v *clusterView, plan schedul
 	return errors.Join(err, s.reporter.report(ctx, v, carotation.AddToPlan(plan, &v.Input, decision)))
 }
 
-// markVIPHolders finds the control-plane nodes whose live change would move a virtual IP.
+// markVIPHolders marks the control-plane nodes whose change would move a virtual IP. They go last, so that it moves
+// once.
 func (s *pass) markVIPHolders(ctx context.Context, v *clusterView) {
 	for i := range v.Machines {
 		m := &v.Machines[i]
@@ -346,7 +349,7 @@ func (s *pass) markVIPHolders(ctx context.Context, v *clusterView) {
 		interruptsLive := work.Pending() && work.InterruptsAPIServer() && !work.Reboots()
 
 		if m.ControlPlane && !m.Unavailable && interruptsLive {
-			vips, _ := s.Talos.VIPs(ctx, m.Name) // only the order depends on it
+			vips, _ := s.Talos.VIPs(ctx, m.Name) // an error only affects the order
 			m.HoldsVIP = len(vips.Held) > 0
 		}
 	}

@@ -88,7 +88,7 @@ func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 		})
 
 		rebooting := nodeops.Machine{Name: "w2", Leased: true, Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}} // unlike w3 and w4
-		v := &clusterView{all: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
+		v := &clusterView{allMachines: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
 		v.Spec = f.TCP.Spec.NodeOperations
 		v.Machines = []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
 		scopetest.Must(holdDeletions(t.Context(), f.Scope, v))
@@ -163,7 +163,7 @@ func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *test
 
 	talosReady := func(f *scopetest.Fixture) { f.Result.Ready = true }
 	newInputs := func(f *scopetest.Fixture) { f.Revision = "new" }
-	operationEnded := func(f *scopetest.Fixture) { f.Facts.State.History.Last = scopetest.LastID }
+	operationEnded := func(f *scopetest.Fixture) { f.Facts.State.History.LastOperation = scopetest.LastID }
 
 	scopetest.Variants[seen]{
 		"assessed":                  {Want: seen{hasWork: true}},
@@ -190,7 +190,7 @@ func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *test
 	}, func(f *scopetest.Fixture) (got seen) {
 		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
 
-		v := &clusterView{all: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
+		v := &clusterView{allMachines: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
 		passOf(f).addMachines(t.Context(), v, map[string]scope.Result{"w1": f.Result})
 
 		for _, m := range v.Machines {
@@ -248,7 +248,7 @@ func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *test
 		"a MachinePool's Machine":      {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), Want: ""},
 	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) (addedToMessage string) {
 		plan := schedule.Plan{Summary: schedule.Summary{Reason: f.Result.Problem.Reason}}
-		scopetest.Must(passOf(f).reporter.report(t.Context(), &clusterView{all: []clusterv1.Machine{*f.Machine}}, plan))
+		scopetest.Must(passOf(f).reporter.report(t.Context(), &clusterView{allMachines: []clusterv1.Machine{*f.Machine}}, plan))
 
 		return nodeopstest.Must(disruption.ReadSummary(t.Context(), f.Client, f.Cluster)).Message
 	})
@@ -290,7 +290,7 @@ func needs(work nodeops.Work) func(*scopetest.Fixture) {
 
 // view returns the scheduler's view of the operation's Machine.
 func view(f *scopetest.Fixture) *clusterView {
-	v := &clusterView{all: []clusterv1.Machine{*f.Machine}, objects: map[string]*clusterv1.Machine{"w1": f.Machine}}
+	v := &clusterView{allMachines: []clusterv1.Machine{*f.Machine}, machineByName: map[string]*clusterv1.Machine{"w1": f.Machine}}
 	v.Now = f.Facts.Now
 	v.Spec = f.TCP.Spec.NodeOperations
 	v.Machines = []nodeops.Machine{{Name: "w1", ControlPlane: f.Facts.Disruption.ControlPlane, Unavailable: f.Facts.Unreachable != "", State: f.Facts.State, Assessment: f.Facts.Assessment}}

@@ -36,10 +36,11 @@ type timedVitals struct {
 type watcher struct {
 	*scope.Scope
 
-	own *memory
+	remembered *memory
 }
 
-// watch evaluates the config rollouts, hands the verdict to the executors, and stores a new failure.
+// watch checks whether a recent config change has harmed the cluster. It shares the verdict with the executors, has
+// those with new orders woken, and stores a new failure on the blamed Machine.
 func (s watcher) watch(ctx context.Context, v *clusterView) error {
 	before := s.Memory.Verdict()
 
@@ -78,14 +79,15 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 // trackFailures keeps a copy of each failure outside its Machine, which may be deleted at any time.
 func (s watcher) trackFailures(ctx context.Context, v *clusterView) error {
 	return disruption.UpdateFailedChanges(ctx, s.Client, s.Cluster, func(stored nodeops.FailedChanges) nodeops.FailedChanges {
-		v.FailedChanges = stored
+		v.FailedChanges = stored // TrackFailures starts from these
 		v.FailedChanges = rolloutwatch.TrackFailures(&v.Cluster)
 
 		return v.FailedChanges
 	})
 }
 
-// watchInterval is the longest wait for the next pass. It is shorter while a rollout is watched or a symptom is new.
+// watchInterval is the longest wait for the next pass. It is shorter while a change is watched or a symptom may yet
+// pass.
 func (s watcher) watchInterval() time.Duration {
 	verdict := s.Memory.Verdict()
 	tolerance := s.OperationTiming.Tolerance
@@ -98,7 +100,7 @@ func (s watcher) watchInterval() time.Duration {
 	return min(s.PollInterval, tolerance)
 }
 
-// vitalsLifetime is how long a reading of the cluster's health may be reused.
+// vitalsLifetime is how long a reading of the cluster's health may be reused: half the time between two samples.
 func (s watcher) vitalsLifetime() time.Duration {
 	return s.OperationTiming.Tolerance / samplesPerTolerance / 2
 }
@@ -110,7 +112,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 		return nodeops.Vitals{}
 	}
 
-	last := s.own.vitals
+	last := s.remembered.vitals
 	controlPlane := rolloutwatch.NeedsControlPlane(&v.Cluster)
 
 	recent := v.Now.Sub(last.time) < s.vitalsLifetime()
@@ -127,7 +129,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 
 	if controlPlane {
 		read := &scope.Safety{}
-		read.ReadControlPlane(ctx, s.Scope, v.all)
+		read.ReadControlPlane(ctx, s.Scope, v.allMachines)
 		vitals.Etcd = read.Etcd
 		vitals.APIServers = read.APIServers
 	}
@@ -135,7 +137,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 	query.Wait()
 
 	vitals.NoResponse = s.RunsOutside && s.nothingResponds(ctx, v, vitals.Endpoint != "")
-	s.own.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
+	s.remembered.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
 
 	return vitals
 }
@@ -143,7 +145,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 // storeFailure stores the verdict's failure on the blamed Machine. Leaving that to its executor would wait for a poll
 // of a node that may be unreachable.
 func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
-	machine := v.objects[v.Verdict.BlamedMachine]
+	machine := v.machineByName[v.Verdict.BlamedMachine]
 	failure := v.Verdict.Failure
 
 	state, err := s.Memory.StateOf(machine)
@@ -174,12 +176,13 @@ const sampledWorkers = 2
 // network. It stays true for a PollInterval afterwards, until the polls that failed in the outage have been repeated.
 func (s watcher) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
 	if endpointFails && !s.anyNodeResponds(ctx, v) {
-		s.own.lastNoResponse = s.Clock.Now()
+		s.remembered.lastNoResponse = s.Clock.Now()
 	}
 
-	return s.Clock.Since(s.own.lastNoResponse) < s.PollInterval
+	return s.Clock.Since(s.remembered.lastNoResponse) < s.PollInterval
 }
 
+// anyNodeResponds queries all control-plane nodes and a few workers at once, and stops at the first response.
 func (s watcher) anyNodeResponds(ctx context.Context, v *clusterView) bool {
 	ctx, cancel := context.WithTimeout(ctx, s.OperationTiming.Tolerance)
 	defer cancel()

@@ -51,6 +51,7 @@ func (s *pass) unblockWorkers(ctx context.Context, rows []schedule.Row) (unblock
 	return decision, errors.Join(errs...)
 }
 
+// skipPreflightChecks sets or removes Cluster API's skip annotation, with a second one that marks it as Ichor's.
 func (s *pass) skipPreflightChecks(ctx context.Context, set *clusterv1.MachineSet, skip bool) error {
 	var checks, record *string
 	if skip {
@@ -68,7 +69,8 @@ func (s *pass) skipPreflightChecks(ctx context.Context, set *clusterv1.MachineSe
 	return nil
 }
 
-// scale reads the Cluster again first, because the replicas of a stale one could delete Machines that the user wants.
+// scale sets a MachineDeployment's replicas to those in the Cluster's topology. It does nothing if the cached Cluster
+// is stale, because outdated replicas could delete Machines that the user wants.
 func (s *pass) scale(ctx context.Context, deployment *clusterv1.MachineDeployment, replicas int32) error {
 	live := &clusterv1.Cluster{}
 	if err := s.APIReader.Get(ctx, s.Key, live); err != nil || live.Generation != s.Cluster.Generation {

@@ -177,7 +177,7 @@ func RebootRequested(m *clusterv1.Machine) bool {
 	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 	request, requested := m.Annotations[controlplanev1.RebootAnnotation]
 
-	return requested && nodeops.RebootGoal(request) != state.History.Rebooted
+	return requested && nodeops.RebootGoal(request) != state.History.HandledRebootRequest
 }
 
 // Replace deletes the Machine of a host.

@@ -82,7 +82,7 @@ func (c *Cluster) retryDeleted(ctx context.Context) (deleted []string, _ error) 
 			deleted = nil
 
 			for machine, change := range changes {
-				if change.Departed {
+				if change.MachineDeleted {
 					deleted = append(deleted, machine)
 					delete(changes, machine)
 				}
@@ -145,7 +145,7 @@ func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 		sentences = append(sentences, "Ichor first removes the images that the failed attempt pulled and that the nodes do not run, and pulls them again")
 	}
 
-	if state.History.Replaced.NotDefault {
+	if state.History.ReplacedImage.NotDefault {
 		sentences = append(sentences, host+" reboots once more, to make its running image the default boot entry")
 	}
 

@@ -22,7 +22,7 @@ func TestRetryEndsTheFailureOfADeletedMachineThatNoOtherHasTakenOver(t *testing.
 	cluster := &remedy.Cluster{Client: api, Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "c"}}}
 
 	g.Expect(disruption.UpdateFailedChanges(t.Context(), api, cluster.Cluster, func(nodeops.FailedChanges) nodeops.FailedChanges {
-		return nodeops.FailedChanges{"gone": {Departed: true}, "stuck": {Stuck: true}}
+		return nodeops.FailedChanges{"gone": {MachineDeleted: true}, "stuck": {Stuck: true}}
 	})).To(Succeed())
 
 	g.Expect(cluster.Retry(t.Context(), "")).To(Equal("Ended the failure of the deleted Machine gone"))

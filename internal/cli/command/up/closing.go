@@ -113,7 +113,7 @@ func (f *follower) originsOfTrial(ctx context.Context, m *clusterv1.Machine, tri
 
 	for _, subject := range analysis.NewFindings(set).Subjects(ignore) {
 		for _, config := range kept.Data {
-			if f.run.latest.machineOf(subject.Ref) == m && nodeops.Hash(config) == trial.Previous {
+			if f.run.latest.machineOf(subject.Ref) == m && nodeops.Hash(config) == trial.LastGoodConfig {
 				return analysis.Origins(set, subject, config, trial.Inputs)
 			}
 		}

@@ -58,7 +58,7 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(kind), func(t *testing.T) {
 			state := nodeops.State{Failure: nodeops.Failure{Kind: kind, Goal: "goal"}}
-			state.History.Trial = nodeops.Trial{Goal: "goal", Previous: nodeops.ConfigHash(previous.Hash)}
+			state.History.Trial = nodeops.Trial{Goal: "goal", LastGoodConfig: nodeops.ConfigHash(previous.Hash)}
 			w.must(state.Store(m.Annotations))
 
 			w.Expect(f.explain(t.Context(), nil)).To(HavePrefix("The change comes from " + want + "\n"))

@@ -108,13 +108,13 @@ func changeOf(name string, before, after snapshot) string {
 	state, _ := nodeops.StateOf(m)
 
 	switch upgrades := upgradesOf(old, m, before.row(old).Current.Version, version); {
-	case state.History.Last == oldState.History.Last:
+	case state.History.LastOperation == oldState.History.LastOperation:
 		return ""
 	case upgrades != "":
 		return "Upgraded to " + upgrades
-	case state.History.Applied != oldState.History.Applied:
+	case state.History.AppliedConfig != oldState.History.AppliedConfig:
 		return "Reconfigured"
-	case state.History.Rebooted != oldState.History.Rebooted:
+	case state.History.HandledRebootRequest != oldState.History.HandledRebootRequest:
 		return "Rebooted"
 	default:
 		return "Finished an operation"

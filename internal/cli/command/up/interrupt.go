@@ -77,8 +77,8 @@ func (s snapshot) leftovers(since time.Time) progress {
 func configLeftover(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
 	record := &state.Record
 	trial := &state.History.Trial
-	notConfirmed := state.History.Postponed != nil || (state.History.Retries.Count > 0 && !record.Passed)
-	underTest := state.Running() && record.Work.Goal == trial.Goal && state.History.Applied == record.Work.ConfigHash
+	notConfirmed := state.History.Postponed != nil || (state.History.Retries.Count > 0 && !record.PassedNodeChecks)
+	underTest := state.Running() && record.Work.Goal == trial.Goal && state.History.AppliedConfig == record.Work.ConfigHash
 
 	switch {
 	case record.Step == nodeops.StepTry:
@@ -105,7 +105,7 @@ func imageLeftover(state *nodeops.State) string {
 		return "the next boot starts Talos " + installed.Work.Target.String()
 	}
 
-	if record := &state.Record; record.Work.Kind == nodeops.KindUpgrade && (record.Step == nodeops.StepVerify || record.Passed) {
+	if record := &state.Record; record.Work.Kind == nodeops.KindUpgrade && (record.Step == nodeops.StepVerify || record.PassedNodeChecks) {
 		return "this upgrade stays in effect, although its checks have not finished: " + record.Work.Summary
 	}
 

@@ -29,7 +29,7 @@ func TestStoppedRolloutEndsTheRunOnceItsNodeIsAssessed(t *testing.T) {
 }
 
 func TestRunWatchesALabelOnlyOnRequest(t *testing.T) {
-	trial := nodeops.Trial{Rollout: "label", Contained: true, Time: nodeops.Stamp(time.Now())}
+	trial := nodeops.Trial{Rollout: "label", LowRisk: true, Time: nodeops.Stamp(time.Now())}
 	s := snapshot{machines: make([]clusterv1.Machine, 1)}
 	s.machines[0].Annotations = map[string]string{}
 	check.NoError(t, nodeops.State{History: nodeops.History{Trial: trial}}.Store(s.machines[0].Annotations))
@@ -48,7 +48,7 @@ func TestStoppedRolloutLeavesTimeForARepairAndForDeferredCleanup(t *testing.T) {
 		annotations map[string]string
 	}{
 		"cleanup is deferred":   {nodeops.State{Failure: failed, History: nodeops.History{DeferredCleanup: &nodeops.Record{}}}, map[string]string{}},
-		"cleanup runs":          {nodeops.State{Failure: failed, Record: nodeops.Record{Cleanup: true}}, map[string]string{}},
+		"cleanup runs":          {nodeops.State{Failure: failed, Record: nodeops.Record{CleanupOnly: true}}, map[string]string{}},
 		"a reboot is requested": {nodeops.State{Failure: failed}, map[string]string{controlplanev1.RebootAnnotation: "now"}},
 	} {
 		t.Run(name, func(t *testing.T) {

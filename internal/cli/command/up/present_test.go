@@ -33,7 +33,7 @@ func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
 		s := healthy()
 		m := &nodeops.Machine{Name: "on-worker"}
 		m.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "harmful", Message: "failed to apply the change"}
-		m.State.History = nodeops.History{Warning: "the canary pod could not run", Warned: warned}
+		m.State.History = nodeops.History{Warning: "the canary pod could not run", WarnedAt: warned}
 		s.machines[worker].Annotations = map[string]string{}
 		g.Expect(m.State.Store(s.machines[worker].Annotations)).To(Succeed())
 

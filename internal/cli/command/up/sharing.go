@@ -147,11 +147,11 @@ func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, conside
 		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 		hash := running[m.Name]
 		inSync := nodeops.ConfigHash(m.Annotations[bootstrapv1.RunningHashAnnotation])
-		known := []nodeops.ConfigHash{inSync, state.History.Applied, state.Record.Before.ConfigHash}
+		known := []nodeops.ConfigHash{inSync, state.History.AppliedConfig, state.Record.Before.ConfigHash}
 
 		// The previous config may be back: Talos reverts an unconfirmed change, and Ichor a harmful one.
-		if state.Running() || state.History.Applied != inSync {
-			known = append(known, state.History.Trial.Previous)
+		if state.Running() || state.History.AppliedConfig != inSync {
+			known = append(known, state.History.Trial.LastGoodConfig)
 		}
 
 		if hash != "" && inSync != "" && considered(state) && !slices.Contains(known, nodeops.ConfigHash(hash)) {

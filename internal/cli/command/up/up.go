@@ -326,7 +326,7 @@ func (r *run) isAboutEarlierRun(warning string) (earlier bool) {
 		state, _ := nodeops.StateOf(&r.latest.machines[i]) // The plan reports an unreadable state.
 
 		if history := &state.History; history.Warning != "" && strings.HasSuffix(warning, ": "+history.Warning) {
-			if earlier = !history.Warned.IsZero() && history.Warned.Before(r.began); !earlier {
+			if earlier = !history.WarnedAt.IsZero() && history.WarnedAt.Before(r.began); !earlier {
 				return false
 			}
 		}

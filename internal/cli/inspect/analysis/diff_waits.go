@@ -25,8 +25,8 @@ func rebootWaits(subject *inventory.Subject) []string {
 
 	var notes []string
 
-	if settings.Hold.Blocks() {
-		notes = append(notes, "the reboot is blocked: "+settings.Hold.Message)
+	if settings.Prohibition.Blocks() {
+		notes = append(notes, "the reboot is blocked: "+settings.Prohibition.Message)
 	}
 
 	if subject.Machine.ControlPlane && ptr.Deref(tcp.Spec.Replicas, 1) == 1 && !ptr.Deref(tcp.Spec.NodeOperations.AllowDowntime, false) {

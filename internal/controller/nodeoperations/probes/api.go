@@ -50,7 +50,8 @@ func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 	}
 }
 
-// virtualIP checks that the node can still hold the endpoint's virtual IP. Unchanged nodes would hide that loss.
+// virtualIP checks that the node still competes for the virtual IP of the control-plane endpoint, if the cluster has
+// one. The endpoint itself would not show that loss while an unchanged node holds the address.
 func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
@@ -63,13 +64,13 @@ func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 		return health.Check{}, nil
 	}
 
-	hasIt := func(other talos.Node) bool {
-		vips, _ := p.scope.Talos.VIPs(ctx, other.Machine)
+	configuresIt := func(other talos.Node) bool {
+		vips, _ := p.scope.Talos.VIPs(ctx, other.Machine) // an unreadable node counts as having none
 
 		return slices.ContainsFunc(vips.Configured, isEndpoint)
 	}
 
-	if slices.ContainsFunc(own.Configured, isEndpoint) || slices.ContainsFunc(p.otherControlPlanes(), hasIt) {
+	if slices.ContainsFunc(own.Configured, isEndpoint) || slices.ContainsFunc(p.otherControlPlanes(), configuresIt) {
 		return health.Fails("the node can no longer hold the virtual IP %s, which is the control-plane endpoint", p.scope.Cluster.Spec.ControlPlaneEndpoint.Host), nil
 	}
 
@@ -113,7 +114,7 @@ func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 	return wrongPort, nil
 }
 
-// writes requires that the node's API server accepts a write. /readyz does not show that.
+// writes checks that the node's API server accepts a write, which /readyz does not show.
 func (p *Prober) writes(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
@@ -135,6 +136,7 @@ func (p *Prober) writes(ctx context.Context) (health.Check, error) {
 	return check, nil
 }
 
+// kubeletAccess checks that the node's API server still authorizes its kubelet.
 func (p *Prober) kubeletAccess(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {

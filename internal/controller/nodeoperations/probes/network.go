@@ -148,7 +148,8 @@ type podRoute struct {
 	to   workload.PodTarget
 }
 
-// podTraffic checks that pod traffic with another node still works on a route on which it worked before the change.
+// podTraffic checks that the pod network still connects the node with another. Before the change, it records some
+// routes from an API server to a pod that work. Afterwards, at least one of those that still exist must work.
 func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 	inbound, outbound, err := p.podRoutes(ctx)
 	if err != nil {
@@ -160,19 +161,20 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 		p.baseline.routes = p.respondingRoutes(ctx, slices.Concat(first(inbound), first(outbound)))
 	}
 
-	known := slices.DeleteFunc(slices.Concat(inbound, outbound), func(route podRoute) bool { return !slices.Contains(p.baseline.routes, route) })
+	workedBefore := slices.DeleteFunc(slices.Concat(inbound, outbound), func(route podRoute) bool { return !slices.Contains(p.baseline.routes, route) })
 
 	switch {
-	case len(known) == 0:
+	case len(workedBefore) == 0:
 		return health.Skips("there is no pod to test with: none with an HTTP health check was reached from another node before the change"), nil
-	case p.before || len(p.respondingRoutes(ctx, known)) > 0:
+	case p.before || len(p.respondingRoutes(ctx, workedBefore)) > 0:
 		return health.Check{}, nil
 	default:
-		return health.Fails("Pod %s/%s no longer responds to traffic between this node and another", known[0].to.Namespace, known[0].to.Name), nil
+		return health.Fails("Pod %s/%s no longer responds to traffic between this node and another", workedBefore[0].to.Namespace, workedBefore[0].to.Name), nil
 	}
 }
 
-// podRoutes returns the routes to the node's pods, and those from its API server to system pods on other nodes.
+// podRoutes returns routes from an API server on another node to this node's pods (inbound), and for a control-plane
+// node, from its own API server to system pods elsewhere (outbound). An empty address is the control-plane endpoint.
 func (p *Prober) podRoutes(ctx context.Context) (inbound, outbound []podRoute, err error) {
 	onNode := "spec.nodeName=" + p.scope.NodeName(p.Machine)
 	elsewhere := "spec.nodeName!=" + p.scope.NodeName(p.Machine)
@@ -211,6 +213,7 @@ func (p *Prober) routesTo(ctx context.Context, from, namespace, fields string) (
 	return routes, err
 }
 
+// respondingRoutes tries all routes at once, through the API servers' pod proxy, and returns those that work.
 func (p *Prober) respondingRoutes(ctx context.Context, routes []podRoute) []podRoute {
 	var requests sync.WaitGroup
 

@@ -74,8 +74,8 @@ type probeRun struct {
 // Baselines holds the Baseline of each Machine's last operation.
 type Baselines struct{ byMachine sync.Map }
 
-// Of returns the Baseline of an operation, or a new one. StepRetest reuses the last Baseline, because it repeats a
-// check of the failed change.
+// Of returns the Baseline of the Machine's running operation, and creates it at the first call. StepRetest uses that of
+// the operation before, because it repeats a check that failed in that one.
 func (b *Baselines) Of(machine client.ObjectKey, record *nodeops.Record) *Baseline {
 	stored, _ := b.byMachine.Load(machine)
 	if known, found := stored.(*Baseline); found && (known.operation == record.ID || record.Step == nodeops.StepRetest) {
@@ -119,8 +119,8 @@ type Prober struct {
 // New returns a Prober for a Machine's running operation.
 func New(s *scope.Scope, subject Subject) *Prober { return &Prober{Subject: subject, scope: s} }
 
-// Run runs the work's probes, and returns a check for each. Just before the change, they record a Baseline of what
-// works, with which the steps after the change compare. In other steps, it returns nil.
+// Run runs the work's probes concurrently, and returns a check for each. Just before the change, they record what works
+// in a Baseline, and after the change they compare with it. In all other steps, Run returns nil.
 func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 	record := &p.Record
 	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
@@ -150,8 +150,8 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 
 	running.Wait()
 
-	// A probe of a rate-limited service is not repeated once it has passed with this config. Talos' controllers need a
-	// moment to act on a new config, so a pass before then is not remembered.
+	// Remember which probes of rate-limited services have passed with this config, so that they are not repeated. Talos
+	// needs a moment to act on a new config, so a pass before then is not remembered.
 	inEffect := before || p.Now.Sub(record.Since) > probeTimeout
 
 	for i, name := range record.Work.Probes {
@@ -176,7 +176,7 @@ func (p *Prober) run(ctx context.Context, name string) health.Check {
 	switch {
 	case !known:
 		return health.Skips("this release of Ichor does not have the probe")
-	case !p.before && slices.Contains(p.Record.Before.Failing, name):
+	case !p.before && slices.Contains(p.Record.Before.FailingChecks, name):
 		return health.Skips("the probe already failed before the change")
 	}
 
@@ -214,7 +214,8 @@ func byTalos(check func(*talos.Nodes, context.Context, string) (health.Check, er
 	}
 }
 
-// imagePull pulls the images that the node could pull before the change. Others may need a pod's pull secret.
+// imagePull checks that the node can still pull a sample of its images. It tests only those that it could pull before
+// the change, because others may need a pod's pull secret.
 func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
 		samples, err := p.scope.Talos.SampleImages(ctx, p.Machine.Name)

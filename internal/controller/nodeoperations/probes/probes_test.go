@@ -41,7 +41,7 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 
 	current := &nodeops.Record{ID: scopetest.RunningID}
 	ranBefore := func(*scopetest.Fixture) { baselines.Of(w1, current).ran[health.ProbeAPIPort] = true }
-	failedBefore := func(f *scopetest.Fixture) { f.Facts.State.Record.Before.Failing = []string{health.ProbeAPIPort} }
+	failedBefore := func(f *scopetest.Fixture) { f.Facts.State.Record.Before.FailingChecks = []string{health.ProbeAPIPort} }
 	step := func(step nodeops.Step) func(*scopetest.Fixture) {
 		return func(f *scopetest.Fixture) { f.Facts.State.Record.Step = step }
 	}

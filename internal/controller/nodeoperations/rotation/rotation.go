@@ -96,6 +96,8 @@ func retrying(decision carotation.Decision, err error) carotation.Decision {
 	return decision
 }
 
+// observeRotation fills in what carotation.Decide needs. Some obstacles only keep a rotation from starting, so those
+// are read only until it runs.
 func (s *Rotator) observeRotation(ctx context.Context, cluster *schedule.Input, rotation *carotation.Rotation) (err error) {
 	rotation.Trust = func() map[string]carotation.Trust { return s.Talos.Trust(ctx, rotation.CA) }
 	rotation.OnDelete = s.TCP.Spec.Rollout.Strategy.Type == controlplanev1.OnDeleteRollout
@@ -126,6 +128,8 @@ func (s *Rotator) observeRotation(ctx context.Context, cluster *schedule.Input, 
 	return err
 }
 
+// observeKubernetesRotation adds what only a rotation of the Kubernetes CA needs. Until the API servers switch to the
+// new CA, that includes two obstacles: a manager that runs in the cluster, and a kubeconfig that Ichor cannot renew.
 func (s *Rotator) observeKubernetesRotation(ctx context.Context, cluster *schedule.Input, rotation *carotation.Rotation) (err error) {
 	rotation.Pods = func() carotation.Pods {
 		server, err := workload.NewAPIServer(ctx, s.Client, s.Key, "")
@@ -147,15 +151,16 @@ func (s *Rotator) observeKubernetesRotation(ctx context.Context, cluster *schedu
 		return err
 	}
 
-	managerNode, unknown := s.ReadManagerNode(ctx)
+	managerNode, readErr := s.ReadManagerNode(ctx)
 	rotation.SelfHosted = managerNode != ""
-	cluster.Disconnected = cluster.Disconnected || unknown != nil
+	cluster.Disconnected = cluster.Disconnected || readErr != nil
 	rotation.BundleObstacle, err = s.keeper.KubeconfigObstacle(ctx, s.Cluster)
 
 	return err
 }
 
-// nextCAStep reads what the bundle Secret needs for its next step.
+// nextCAStep returns the next step to store in the bundle Secret. When the Kubernetes CA leaves the phase CAIssue, the
+// step lists the pods that started before the switch to the new CA, for a warning.
 func (s *Rotator) nextCAStep(ctx context.Context, rotation *carotation.Rotation) (step secrets.CAStep, err error) {
 	step = secrets.CAStep{CA: rotation.CA, Request: rotation.Request}
 
@@ -169,6 +174,7 @@ func (s *Rotator) nextCAStep(ctx context.Context, rotation *carotation.Rotation)
 	return step, err
 }
 
+// restartWorkloads restarts all workloads, and returns the first error. It remembers when each first failed to restart.
 func (s *Rotator) restartWorkloads(ctx context.Context, workloads []nodeops.Workload) error {
 	if len(workloads) == 0 {
 		return nil

@@ -172,7 +172,8 @@ func (m *Memories) NoteMachine(ctx context.Context, machine client.Object) []rec
 	return requests
 }
 
-// NoteInputs flags changed inputs in the namespace's Clusters whose Connection matches or is nil, and enqueues them.
+// NoteInputs records that a shared input has changed, for each Cluster in the namespace whose Connection matches or
+// does not exist yet. It returns requests for those Clusters.
 func (m *Memories) NoteInputs(namespace string, match func(*Connection) bool) []reconcile.Request {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -198,7 +199,7 @@ func (m *Memory) Result(machine string) Result {
 	return m.results[machine]
 }
 
-// Remember stores a Machine's latest result, and reports whether the difference concerns the scheduler.
+// Remember stores a Machine's latest result, and reports whether it has changed in a way that the scheduler must see.
 func (m *Memory) Remember(machine string, now Result) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -245,7 +246,7 @@ func (m *Memory) RememberUnjoined(machine string, node UnjoinedNode) {
 	m.unjoined[machine] = node
 }
 
-// ResultsOf returns a copy of the results of the given Machines. It forgets all others, which must be gone.
+// ResultsOf forgets all Machines but the given ones, which must be all that exist, and returns a copy of their results.
 func (m *Memory) ResultsOf(machines map[string]*clusterv1.Machine) map[string]Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -73,7 +73,7 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 	return nil
 }
 
-// readOtherStorage opens the systems, which read the cluster when a rule first asks them.
+// readOtherStorage prepares the enforced checks of storage other than Longhorn. They read the cluster on first use.
 func (r *Safety) readOtherStorage(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	r.OtherStorage = checks.Enforced(s.TCP).Open(s.storage().Source(ctx), reading.Time)
 	if len(r.OtherStorage) == 0 {
@@ -83,7 +83,8 @@ func (r *Safety) readOtherStorage(ctx context.Context, s *Scope, reading *safety
 	return nil
 }
 
-// readManager finds out whether the cluster has only one Node, where the manager runs, and whether it could move.
+// readManager reads whether the cluster has only one Node. If the manager runs in the cluster, it also reads on which
+// Node, and whether its Pod could move to another.
 func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) error {
 	live, err := s.WorkloadClient(ctx)
 	if err != nil {
@@ -99,7 +100,7 @@ func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) e
 	r.Manager = safety.Manager{SingleNode: len(nodes) == 1}
 
 	pod, err := workload.FindPod(ctx, live, s.Pod)
-	if pod == nil {
+	if pod == nil { // the manager runs elsewhere, or the read has failed
 		return err
 	}
 
@@ -164,21 +165,21 @@ func (r *Safety) countWorker(s *Scope, m *clusterv1.Machine, nodeUnavailable boo
 
 	pool := nodeops.SettingsFor(s.TCP, m).Pool
 	deleted := !m.DeletionTimestamp.IsZero()
-	leased = leased && entry.Operation != state.History.Last
+	leased = leased && entry.Operation != state.History.LastOperation // the entry of an ended operation is about to be released
 	r.unavailable[m.Name] = nodeUnavailable || (polled.Unhealthy != "" && !deleted)
 
 	if leased && (deleted || safety.CountsAgainstBudget(work)) {
-		r.Workers.Hold(pool, m.Name, state.Record.Stuck)
+		r.Workers.AddLeased(pool, m.Name, state.Record.Stuck)
 	}
 
 	// An operation's drain may make an autoscaler add a Machine. While that Machine joins, it must not count as
 	// unavailable, or it would block the running operation.
-	added := !m.Status.NodeRef.IsDefined() && r.granted()
+	joinedMeanwhile := !m.Status.NodeRef.IsDefined() && r.granted()
 
-	r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased && !added)
+	r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased && !joinedMeanwhile)
 }
 
-// granted reports whether the facts are read for a Machine that has the lease.
+// granted reports whether these facts are for a Machine that already has a lease entry, and so for a running operation.
 func (r *Safety) granted() bool {
 	if r.Machine == nil {
 		return false
@@ -198,7 +199,7 @@ func (r *Safety) readControlPlane(ctx context.Context, s *Scope, _ *safety.Readi
 	return err
 }
 
-// ReadControlPlane reads etcd, and queries the API server of each control-plane node.
+// ReadControlPlane reads the state of etcd from all control-plane nodes, and queries the API server of each joined one.
 func (r *Safety) ReadControlPlane(ctx context.Context, s *Scope, machines []clusterv1.Machine) {
 	r.ControlPlanes = s.Talos.Observe(ctx)
 
@@ -236,8 +237,9 @@ func (r *Safety) ReadControlPlane(ctx context.Context, s *Scope, machines []clus
 	queries.Wait()
 }
 
+// queryAPIServer requests /readyz from a node's own API server. A pod whose status Talos cannot read counts as ready.
 func queryAPIServer(ctx context.Context, s *Scope, node talos.Node) health.APIServer {
-	pod, _ := node.StaticPod(health.CheckAPIServer)
+	pod, _ := node.StaticPod(health.CheckAPIServer) // a missing pod is not ready
 	server := health.APIServer{
 		Machine: node.Machine, PodReady: pod.Ready || node.PodStatusUnavailable(), NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
 	}

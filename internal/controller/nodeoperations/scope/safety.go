@@ -51,7 +51,8 @@ type Safety struct {
 	unavailable map[string]bool
 }
 
-// Read reads some facts, unless it has just done so. A fact that cannot be read is no error; its Reading says why.
+// Read reads the given facts, except those that it has read recently. A failed read is no error: the fact's Reading
+// says why. Before the cluster's first API server has served, only the control plane can be read.
 func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error {
 	if r.Readings == nil {
 		r.Readings = safety.Readings{}
@@ -77,7 +78,7 @@ func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error
 	return nil
 }
 
-// Current reports whether another read of a fact would add nothing.
+// Current reports whether a fact need not be read again: its read has failed, or is recent and as live as required.
 func (r *Safety) Current(s *Scope, fact safety.Fact) bool {
 	reading, tried := r.Readings[fact]
 	needsLiveRead := reading.Cached && r.Live.Has(fact)
@@ -86,6 +87,8 @@ func (r *Safety) Current(s *Scope, fact safety.Fact) bool {
 	return tried && !needsLiveRead && !aged
 }
 
+// run reads one fact, and returns its Reading. If the whole workload cluster is unreachable, the Reading says only
+// that.
 func (r *Safety) run(ctx context.Context, s *Scope, reader reader) safety.Reading {
 	reading := safety.Reading{State: safety.Read, Time: s.Clock.Now()}
 
@@ -104,7 +107,7 @@ func (r *Safety) run(ctx context.Context, s *Scope, reader reader) safety.Readin
 	return safety.Reading{Problem: fmt.Sprintf("failed to read %s: %v", reader.fact, err)}
 }
 
-// workloadResponds reports whether the workload cluster is connected, and its API server answers a request.
+// workloadResponds reports whether the workload cluster's API server responds to a request, even if it denies that.
 func (s *Scope) workloadResponds(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, KubernetesTimeout)
 	defer cancel()
@@ -127,7 +130,8 @@ func (r *Safety) policy(s *Scope, machine *clusterv1.Machine) (storage.Policy, e
 	return storage.PolicyOf(governing), err
 }
 
-// DisruptionOf describes some work on a Machine for the safety check. disrupted names the Nodes that are already disrupted.
+// DisruptionOf builds the input of the safety check for work on a Machine. disrupted names the Nodes that are already
+// disrupted.
 func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) safety.Disruption {
 	spec := &s.TCP.Spec.NodeOperations
 	settings := nodeops.SettingsFor(s.TCP, machine)
@@ -142,7 +146,7 @@ func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeop
 		}.WithAnnotations(machine.Annotations),
 	}
 
-	if err != nil && d.Longhorn != nil {
+	if err != nil && d.Longhorn != nil { // without its storage policy, Longhorn cannot be checked
 		d.Longhorn = longhorn.Unreadable(err)
 	}
 

@@ -112,7 +112,8 @@ type Connection struct {
 	Leaving []string
 }
 
-// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil if either is missing, or is not served here.
+// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil if either is missing or excluded by the watch
+// filter.
 func (m *Manager) ScopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*Scope, error) {
 	s := &Scope{Manager: m, Key: key, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
 
@@ -255,12 +256,12 @@ type Basis struct {
 	talos, values string
 }
 
-// Basis returns the current Basis of a Machine.
+// Basis returns the inputs that a Machine's assessment must have been made from to be current.
 func (c *Connection) Basis(machine *clusterv1.Machine) Basis {
 	return Basis{Revision: c.Revision, talos: c.Path.TalosHop(), values: values.OfMachine(machine.Annotations).Encode()}
 }
 
-// ControlPlaneVersion returns the Kubernetes version that the control plane is to have now.
+// ControlPlaneVersion returns spec.version of the TalosControlPlane, or the older one that an upgrade path allows now.
 func (s *Scope) ControlPlaneVersion() string {
 	return s.Path.ControlPlaneSpec(&s.TCP.Spec, "").Version
 }
@@ -279,7 +280,7 @@ func (s *Scope) Uncovered(ctx context.Context, machines []clusterv1.Machine) ([]
 	}
 
 	for i := range machines {
-		if m := &machines[i]; !nodeops.Covers(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" {
+		if m := &machines[i]; !nodeops.Covers(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" { // its pool is named instead
 			uncovered = append(uncovered, "Machine "+m.Name)
 		}
 	}

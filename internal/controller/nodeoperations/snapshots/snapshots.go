@@ -66,11 +66,12 @@ func (s *Taker) spec() controlplanev1.EtcdSnapshotSpec {
 	return cmp.Or(s.TCP.Spec.NodeOperations.EtcdSnapshot, s.DefaultSnapshots)
 }
 
-// Check starts the etcd snapshot before an upgrade, and blocks until it is stored. It must be the last precondition.
+// Check blocks an upgrade of the control plane until a recent etcd snapshot for it is stored, if the user wants one. It
+// starts that snapshot, so it must be the last precondition.
 func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := schedule.SnapshotRecordOf(s.TCP)
 
-	upgrade := s.ControlPlaneVersion()
+	upgrade := s.ControlPlaneVersion() // the target identifies the upgrade: a Kubernetes version, or else a Talos image
 	if m.Work().Kind == nodeops.KindUpgrade {
 		upgrade = string(m.Work().Goal)
 	}
@@ -88,7 +89,8 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.WaitingForSnapshotReason, "taking an etcd snapshot")
 }
 
-// TakeIfDue starts a snapshot when the schedule or a rollout needs one.
+// TakeIfDue updates the snapshot metrics, and starts a snapshot if the schedule or a waiting replacement of Machines
+// needs one.
 func (s *Taker) TakeIfDue(ctx context.Context) {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	cron := s.TCP.Spec.NodeOperations.EtcdSnapshot.Schedule
@@ -105,7 +107,7 @@ func (s *Taker) TakeIfDue(ctx context.Context) {
 	rollout := schedule.RolloutOf(s.TCP)
 
 	switch {
-	case s.Connection == nil || !conditions.IsTrue(s.TCP, controlplanev1.InitializedCondition):
+	case s.Connection == nil || !conditions.IsTrue(s.TCP, controlplanev1.InitializedCondition): // there is no etcd to reach yet
 	case s.TCP.Status.Plan.Reason == controlplanev1.PlanSnapshotBeforeRolloutReason && !record.Covers(rollout, s.Clock.Now()):
 		s.start(ctx, rollout)
 	case record.Due(cron, s.Clock.Now()):
@@ -134,7 +136,7 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 	})
 }
 
-// take saves a snapshot, and stores the outcome on the TalosControlPlane. Only a failure to store that is an error.
+// take saves a snapshot, and records its success or failure on the TalosControlPlane. Only a failed record is an error.
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	info := snapshot.InfoOf(s.Connection.Bundle, controlplane.BootstrapMarkOf(s.TCP.Annotations).Record.Machine, s.TCP, s.Clock.Now())
@@ -142,7 +144,7 @@ func (s *Taker) take(ctx context.Context, upgrade string) error {
 	next := record.With(info.Name(), info.Taken, upgrade)
 
 	saved, err := s.save(ctx, info, next.Pinned)
-	if saved {
+	if saved { // err may still report that older snapshots could not be deleted
 		record = next
 		s.Recorder.Eventf(s.TCP, nil, corev1.EventTypeNormal, "EtcdSnapshotSaved", "Snapshot", "Saved etcd snapshot %s", record.Name)
 	}
@@ -160,8 +162,8 @@ func (s *Taker) take(ctx context.Context, upgrade string) error {
 	return s.AnnotateTCP(ctx, controlplanev1.EtcdSnapshotAnnotation, string(encoded))
 }
 
-// reportedTalos returns the oldest Talos version in the Machines' statuses, or "". It replaces the version in the
-// TalosControlPlane's status, which is empty just after the manager starts, when the up command takes its snapshot.
+// reportedTalos returns the oldest Talos version in the Machines' statuses, or "". It is the fallback for the version
+// in the TalosControlPlane's status, which is still empty when the up command takes its snapshot.
 func (s *Taker) reportedTalos(ctx context.Context) string {
 	machines, _ := s.Machines(ctx) // A snapshot without the version is better than none.
 

@@ -44,9 +44,9 @@ type Subject struct {
 	// ReportConfig is true under configChanges: Report.
 	ReportConfig bool
 
-	// Kept returns the configs that the node ran before its last changes. They hold secrets. Kept is nil if there are
+	// EarlierConfigs returns the configs that the node ran before its last changes. They hold secrets. It is nil if there are
 	// none, and called only if the node is to get another config.
-	Kept func() [][]byte
+	EarlierConfigs func() [][]byte
 
 	// Disks reads the node's disks. It is nil if they are unknown, and called only for a change of volumes.
 	Disks func() []volumes.Disk
@@ -78,7 +78,7 @@ type assessor struct {
 	desired []byte
 }
 
-// newAssessor sets the Problem if the node's version or config cannot be parsed.
+// newAssessor parses the node's Talos version and config. If Ichor cannot handle either, the assessor has a Problem.
 func newAssessor(subject Subject) *assessor {
 	a := &assessor{Subject: subject, Assessment: nodeops.Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[nodeops.Kind]nodeops.Goal{}}}
 
@@ -121,7 +121,8 @@ func Assess(subject Subject) nodeops.Assessment {
 	reboot := a.reboot()
 	a.Problem = cmp.Or(upgradeProblem, configProblem)
 
-	// An upgrade would fail for a lost volume, while a requested reboot may repair it.
+	// A node that has lost a volume would fail the checks after an upgrade, so it gets none. A requested reboot still
+	// runs, because it may bring the volume back.
 	loss := a.KnownVolumes.Loss(a.Node.Volumes, a.Input.Machine.Name)
 	if loss.Problem != "" {
 		upgrade = nodeops.Work{}
@@ -163,7 +164,7 @@ func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 		work = upgrade
 	}
 
-	// A failed installer alone is no reason to reboot, because it has most likely changed nothing.
+	// After a failed install, the next boot may or may not start the new image. That alone is no reason to reboot.
 	if installed := a.History.InstalledUpgrade; installed.AwaitsReboot(a.Node.BootID) && (work.Reboots() || !installed.Failed) {
 		return installed.Work
 	}
@@ -171,7 +172,8 @@ func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	return work
 }
 
-// mustTakeBack reports whether the node returns to its last good config.
+// mustTakeBack reports whether the node must return to its last good config: its change has failed, the user has not
+// edited that change since, and config changes are not only reported.
 func (a *assessor) mustTakeBack() bool {
 	mayChangeConfig := !a.ReportConfig
 	superseded := a.Supersedes(nodeops.KindConfig, a.History.Trial.Goal)
@@ -179,7 +181,7 @@ func (a *assessor) mustTakeBack() bool {
 	return a.TakeBack && mayChangeConfig && !superseded
 }
 
-// reboot returns the reboot that the Machine's annotation requests, or no work if there is no request or it has been served.
+// reboot returns the reboot that the Machine's annotation requests, or no work if there is no request or it is handled.
 func (a *assessor) reboot() nodeops.Work {
 	request, requested := a.Annotations[controlplanev1.RebootAnnotation]
 	if !requested {
@@ -191,7 +193,7 @@ func (a *assessor) reboot() nodeops.Work {
 	goal := nodeops.RebootGoal(request)
 	a.Goals[nodeops.KindReboot] = goal
 
-	if goal == a.History.Rebooted {
+	if goal == a.History.HandledRebootRequest {
 		return nodeops.Work{}
 	}
 
@@ -211,7 +213,7 @@ func (a *assessor) render(talos version.Talos) (machineconfig.Config, error) {
 	input.Talos = talos
 	input.Running = a.Node.Active
 
-	// config.Hash leaves out the provider ID that is added here, so that the desired state keeps its ID when the provider sets one.
+	// Add the provider ID to the bytes only. config.Hash identifies the desired state, and must not change with that ID.
 	config, err := machineconfig.Render(input)
 	config.Bytes = machineconfig.WithProviderID(config.Bytes, a.Node.Active, a.ProviderID)
 

@@ -181,7 +181,7 @@ func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 		"the same on a UKI":        {change: func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, impact: nodeops.ImpactReboot},
 		"same schematic":           {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Schematic = strings.Repeat("a", 64) }, impact: nodeops.ImpactReboot, summary: "from v1.13.9 to v1.14.1"},
 		"requested reboot":         {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
-		"served request: no work":  {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.RebootGoal("once") }},
+		"served request: no work":  {change: func(s *assess.Subject) { requestReboot(s); s.History.HandledRebootRequest = nodeops.RebootGoal("once") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			subject := upToDate(bundle)
@@ -225,7 +225,7 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 				t.Errorf("%+v: first work is %q", test, first.Work.Summary)
 			}
 
-			s.History.Booted = first.Work.Key // the first reboot is done
+			s.History.LastConfigReboot = first.Work.Key // the first reboot is done
 
 			if second := assess.Assess(*s); !second.Work.Reboots() || bytes.Contains(second.Config, []byte("nodeID")) {
 				t.Errorf("%+v: second work is %q", test, second.Work.Summary)

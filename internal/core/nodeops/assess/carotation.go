@@ -10,8 +10,8 @@ import (
 
 var caFields = map[secrets.CA]configchange.CAFields{secrets.TalosCA: configchange.TalosCAs, secrets.KubernetesCA: configchange.KubernetesCAs}
 
-// nextStage returns the changes to apply next, and the resulting config. During a CA rotation, the CAs change in a last
-// stage of their own, so that they delay no repair, and taking another change back never involves them.
+// nextStage returns the changes to apply next, and the resulting config. During a CA rotation, all other changes go
+// first, and the CAs follow in a stage of their own. They then delay no repair, and are not part of another take-back.
 func (a *assessor) nextStage(desired configchange.Config) (configchange.Changes, []byte, error) {
 	fields := caFields[a.Input.CARotation.CA]
 
@@ -23,14 +23,14 @@ func (a *assessor) nextStage(desired configchange.Config) (configchange.Changes,
 	return configchange.NextStage(a.active, desired.WithCAsOf(a.active, fields), others)
 }
 
-// rotatesCA reports whether a stage is a phase of a CA rotation.
+// rotatesCA reports whether a CA rotation is running, and the stage changes nothing but that CA.
 func (a *assessor) rotatesCA(stage configchange.Changes) bool {
 	return a.Input.CARotation.Running() && len(stage.WithoutCAs(caFields[a.Input.CARotation.CA])) == 0
 }
 
-// rotationWork returns the work for a phase of a CA rotation. The Talos CA interrupts nothing, and the Kubernetes CA
-// restarts the kubelet and the static pods. The work never counts as a revert, although the last phase restores the
-// empty list of accepted CAs.
+// rotationWork returns the work that gives the node the CAs of a rotation's current phase. A new Talos CA interrupts
+// nothing, and a new Kubernetes CA restarts the kubelet and the static pods. The last phase restores the earlier list
+// of accepted CAs, but the work never counts as a revert.
 func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeops.Work {
 	ca := a.Input.CARotation.CA
 
@@ -46,7 +46,7 @@ func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeo
 	return work
 }
 
-// withCurrentCAs copies the node's CAs into an earlier config, so that going back does not undo a CA rotation.
+// withCurrentCAs copies the node's rotated CAs into an earlier config, so that a take-back does not undo a rotation.
 func (a *assessor) withCurrentCAs(kept configchange.Config) configchange.Config {
 	for _, ca := range secrets.RotatableCAs() {
 		if a.Input.CARotation.RequestFor(ca) != "" {

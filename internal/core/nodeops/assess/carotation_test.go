@@ -55,7 +55,7 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 			}
 
 			earlier = append(earlier, s.Node.Active)
-			s.Kept = keeping(earlier...)
+			s.EarlierConfigs = keeping(earlier...)
 			s.Node.Active = got.Config // a return to a kept config would usually be a revert
 			check.EqualIn(t, "in sync after one operation", true, assess.Assess(*s).InSync)
 		}
@@ -100,8 +100,8 @@ func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 	lastGood := withDebug(nodeRunningBundle(accepting, onControlPlane).Node.Active)
 
 	s := nodeRunningBundle(nodeopstest.NextCAPhase(accepting, request), onControlPlane)
-	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
-	s.Kept = keeping(lastGood)
+	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], LastGoodConfig: nodeops.Hash(lastGood)}
+	s.EarlierConfigs = keeping(lastGood)
 	s.TakeBack = true
 
 	got := assess.Assess(*s)
@@ -166,8 +166,8 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 
 			s := between(drop, drop)
 			lastGood := withDebug(between(accept, accept).Node.Active) // a take-back to an earlier phase keeps the current CAs
-			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
-			s.Kept = keeping(lastGood)
+			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], LastGoodConfig: nodeops.Hash(lastGood)}
+			s.EarlierConfigs = keeping(lastGood)
 			s.TakeBack = true
 
 			if got := assess.Assess(*s); got.Work.Summary != "take back the config changes at Config:/debug" || got.Irreversible != "" {

@@ -25,7 +25,8 @@ import (
 func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	rendered, err := a.render(a.running)
 	if err != nil {
-		// The progress of a Kubernetes upgrade is unknown. With the first component pending, no other node gets ahead.
+		// The node may be behind in a Kubernetes upgrade. Assume that it needs the first component, so that no other node
+		// gets ahead.
 		a.Component = configchange.APIServer
 
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
@@ -35,10 +36,10 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	a.Inputs = rendered.Inputs
 
 	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
-	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == string(nodeops.Hash(a.Node.Active))
+	runsRecordedConfig := a.Annotations[bootstrapv1.RunningHashAnnotation] == string(nodeops.Hash(a.Node.Active))
 
 	// A new Ichor release may render the same inputs differently. That alone applies nothing.
-	unchanged := sameInputs && asApplied
+	unchanged := sameInputs && runsRecordedConfig
 	runsDesired := unchanged || bytes.Equal(a.Node.Active, rendered.Bytes)
 
 	a.InSync = runsDesired && !a.Node.HasStagedConfig()
@@ -54,10 +55,10 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	a.InSync = a.changes.Effect() == configchange.None || a.keepsAdoptedConfig()
 	a.Component = a.changes.NextComponent()
 
-	// When the user reverts a change, the inputs match the annotation again while the node still runs the config that
-	// Ichor sent. That is no drift.
-	ownConfig := a.History.Applied == nodeops.Hash(a.Node.Active) && !asApplied
-	a.Drifted = sameInputs && !a.InSync && !ownConfig
+	// A node has drifted if its config differs although no input has changed. But when the user reverts a change, the
+	// inputs are the recorded ones again, while the node still runs a config that Ichor sent. That is no drift.
+	runsLaterOwnConfig := a.History.AppliedConfig == nodeops.Hash(a.Node.Active) && !runsRecordedConfig
+	a.Drifted = sameInputs && !a.InSync && !runsLaterOwnConfig
 
 	switch obstacle := a.changes.Obstacle(); {
 	case a.InSync:
@@ -77,17 +78,17 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	return work, nodeops.Blocker{}
 }
 
-// keepsAdoptedConfig reports whether an adopted node's config counts as in sync although its installer image differs.
-// talosctl upgrade leaves that image outdated, and no running node reads it.
+// keepsAdoptedConfig reports whether an adopted node that Ichor has never configured differs only in its installer
+// image. It then counts as in sync: talosctl upgrade leaves that field outdated, and no running node reads it.
 func (a *assessor) keepsAdoptedConfig() bool {
 	status := &a.Input.TalosConfig.Status
 	foreignBootstrapData := status.DataSecretName != "" && status.RenderedHash == ""
 
-	return foreignBootstrapData && a.History.Applied == "" && a.changes.OnlyInstallerImage()
+	return foreignBootstrapData && a.History.AppliedConfig == "" && a.changes.OnlyInstallerImage()
 }
 
-// compare parses the desired config, and sets the changes that lead to it. If only the config for the next boot
-// differs, as after a canceled staged change, they count as immediate, because overwriting it interrupts nothing.
+// compare parses the desired config, and sets a.changes to the differences from the active one. If only the config that
+// is staged for the next boot differs, those differences count as immediate: overwriting it interrupts nothing.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	desired, err := configchange.Parse(rendered)
 	if err != nil {
@@ -134,9 +135,9 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	effect := stage.Effect()
 	work := a.configWork(stage, config)
 	risk := health.RiskOf(stage, a.Input.Machine.ControlPlane)
-	work.Contained = risk.Contained
+	work.LowRisk = risk.LowRisk
 	work.Probes = risk.Probes
-	work.Elected = risk.Elected
+	work.LeaderElected = risk.LeaderElected
 	work.Volumes = stage.Volumes()
 	work.CorrectsVolume = len(work.Volumes) > 0 && a.Node.Volumes.Failed()
 	work.Erases = a.volumesOf(stage.Erasing())
@@ -146,8 +147,8 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 		a.Placement = configchange.DiffPlacement(a.active, desired)
 	}
 
-	// A revert may skip the preconditions. So neither a Kubernetes upgrade, which has an order, nor a reinstall, which
-	// needs a drain, counts as one.
+	// A revert may skip the preconditions and the drain. So a reinstall, an erasure and a Kubernetes upgrade, which need
+	// those, never count as one.
 	mayCountAsRevert := effect < configchange.Reinstall && len(work.Erases) == 0 && stage.NextComponent() == configchange.NoComponent
 
 	switch {
@@ -172,12 +173,12 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	return work, err
 }
 
-// setKubernetesUpgrade sets the components, summary and images of work that is a stage of a Kubernetes upgrade. The
-// stage must change an image.
+// setKubernetesUpgrade describes a stage that changes the images of Kubernetes components. work.Images also has the
+// images of the later stages, so that all are pulled before the first component changes.
 func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
 	names := xslices.Map(slices.Sorted(maps.Keys(stage.Images(desired))), configchange.Component.String)
 	work.Component = names[0]
-	work.Along = append([]string(nil), names[1:]...)
+	work.OtherComponents = append([]string(nil), names[1:]...)
 	work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", strings.Join(names, ", "), a.Input.Machine.KubernetesVersion) + notes(stage)
 	work.Images = map[string]string{}
 
@@ -186,8 +187,8 @@ func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.C
 	}
 }
 
-// setIntroducedImages records the images that the node needs only with a config, such as another pause image. The
-// summary names them, and so does a failure.
+// setIntroducedImages records the images that the new config needs and the active one does not, such as another pause
+// image. If the change fails, those images may be the cause, so the summary names them.
 func (a *assessor) setIntroducedImages(work *nodeops.Work, config []byte) {
 	defaults := version.ImagesOf(a.Node.Version)
 	before, beforeErr := machineconfig.BootNeedsOf(a.Node.Active, defaults)
@@ -195,12 +196,13 @@ func (a *assessor) setIntroducedImages(work *nodeops.Work, config []byte) {
 	images := nodeops.Images{System: nodeops.Without(after.SystemImages, before.SystemImages), Pod: nodeops.Without(after.PodImages, before.PodImages)}
 
 	if beforeErr == nil && afterErr == nil && images.Any() {
-		work.Introduces = images
+		work.IntroducedImages = images
 		work.Summary += " (introduces image " + prose.Names(slices.Concat(images.System, images.Pod)) + ")"
 	}
 }
 
-// configWork returns the work that applies one stage.
+// configWork returns the work that applies one stage. Its Key is unique to the resulting config, whereas its Signature
+// is equal on all nodes that change the same paths for the same inputs.
 func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops.Work {
 	effect := stage.Effect()
 	hash := nodeops.Hash(config)
@@ -275,14 +277,14 @@ func notes(changes configchange.Changes) string {
 // stateVolume is the ID of the volume that holds the machine config.
 const stateVolume = "STATE"
 
-// keyEnrollmentReboot returns the reboot that must precede a stage that removes a disk encryption key, if the remaining
-// keys may not be enrolled. Talos enrolls keys only when it opens a volume. It opens STATE with the keys of the
-// previous boot, so a key reaches STATE one boot later than the other volumes.
+// keyEnrollmentReboot returns a reboot with the active config if the stage removes a disk encryption key while the
+// remaining keys may not be enrolled, and otherwise no work. Talos enrolls keys only when it opens a volume at boot. It
+// opens STATE with the keys of the previous boot, so a key reaches STATE one boot later than the other volumes.
 func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired configchange.Config) nodeops.Work {
 	hash := nodeops.Hash(a.Node.Active)
 	id := nodeops.WorkKey(nodeops.Digest("enroll", string(hash)))
 
-	if done := a.History.Booted == id; done || stage.Effect() != configchange.Reboot {
+	if done := a.History.LastConfigReboot == id; done || stage.Effect() != configchange.Reboot {
 		return nodeops.Work{}
 	}
 

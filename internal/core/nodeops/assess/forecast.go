@@ -37,7 +37,7 @@ type Forecast struct {
 	Remarks []string
 }
 
-// ForecastOf predicts the node's config change and upgrade as Assess would evaluate them, one after the other.
+// ForecastOf predicts, for a preview, the combined effect of the node's pending config change and Talos upgrade.
 func ForecastOf(subject Subject) Forecast {
 	a := newAssessor(subject)
 	if a.Problem.Blocks() {
@@ -51,7 +51,8 @@ func ForecastOf(subject Subject) Forecast {
 
 	upgrade, upgradeProblem := a.upgrade()
 
-	if needsNewTalos := upgrade.Pending() && configProblem.Reason == controlplanev1.ConfigInvalidReason; needsNewTalos {
+	// A config that the running Talos rejects may be valid after the upgrade, which then goes first.
+	if upgrade.Pending() && configProblem.Reason == controlplanev1.ConfigInvalidReason {
 		a.running, _ = version.ParseTalos(a.Target.Version) // the upgrade has checked it
 		config, configProblem = a.config()
 	}
@@ -102,14 +103,14 @@ func (a *assessor) checkStops() nodeops.Blocker {
 	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
 
 	for _, stop := range a.Stops[:len(a.Stops)-1] {
-		// A version that the stop leaves unspecified is empty, and falls back to the Machine's or the node's version.
-		at := *a
-		at.running, _ = version.ParseTalos(a.Current.Version)
-		at.Input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), a.Input.Machine.KubernetesVersion)
+		// Assess a copy with the stop's versions. One that the stop leaves empty stays that of the Machine or the node.
+		atStop := *a
+		atStop.running, _ = version.ParseTalos(a.Current.Version)
+		atStop.Input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), a.Input.Machine.KubernetesVersion)
 
-		rendered, err := at.render(stop.Talos)
+		rendered, err := atStop.render(stop.Talos)
 		if err == nil && a.Outdated() {
-			_, err = at.installer(rendered.Bytes, &nodeops.System{Version: cmp.Or(stop.Talos.String(), a.Node.Version), Schematic: a.Target.Schematic})
+			_, err = atStop.installer(rendered.Bytes, &nodeops.System{Version: cmp.Or(stop.Talos.String(), a.Node.Version), Schematic: a.Target.Schematic})
 		}
 
 		if err != nil {
@@ -117,7 +118,7 @@ func (a *assessor) checkStops() nodeops.Blocker {
 		}
 
 		// Several stops can have the target's Talos version, whose defects assessor.upgrade already reports.
-		if harm := at.knownHarm(settings, stop.Talos); harm.Blocks() && stop.Talos.String() != a.Target.Version {
+		if harm := atStop.checkKnownDefects(settings, stop.Talos); harm.Blocks() && stop.Talos.String() != a.Target.Version {
 			return harm
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// exposure describes the node, with a config, for the checks of known defects.
-func (a *assessor) exposure(settings machineconfig.Talos, config []byte) *defects.Machine {
+// defectSubject describes the node, as it would be with config, to the checks for known defects of Talos releases.
+func (a *assessor) defectSubject(settings machineconfig.Talos, config []byte) *defects.Machine {
 	kubernetes, _ := version.ParseKubernetes(a.Input.Machine.KubernetesVersion) // rendering reports an invalid version
 
 	return &defects.Machine{
@@ -26,11 +26,11 @@ func (a *assessor) exposure(settings machineconfig.Talos, config []byte) *defect
 	}
 }
 
-// introduced returns the known defects that an upgrade to a release would bring to the node. It checks the desired
-// config, because the node gets that before the upgrade, unless it is invalid or changes are only reported.
-func (a *assessor) introduced(settings machineconfig.Talos, release version.Talos) []defects.Finding {
+// introducedDefects returns the known defects that an upgrade to a release would bring to the node. It checks the
+// desired config, which the node gets before the upgrade, or the active one if the desired one will not be applied.
+func (a *assessor) introducedDefects(settings machineconfig.Talos, release version.Talos) []defects.Finding {
 	if !slices.ContainsFunc(release.Defects(), func(id version.Defect) bool { return !a.running.Has(id) }) {
-		return nil // This saves a render.
+		return nil // the release has no new defect, which saves rendering the config
 	}
 
 	config := a.Node.Active
@@ -38,12 +38,12 @@ func (a *assessor) introduced(settings machineconfig.Talos, release version.Talo
 		config = desired.Bytes
 	}
 
-	return a.exposure(settings, config).Introduced(a.running, release)
+	return a.defectSubject(settings, config).Introduced(a.running, release)
 }
 
-// knownHarm blocks the upgrade to a release that breaks something that the node uses.
-func (a *assessor) knownHarm(settings machineconfig.Talos, target version.Talos) nodeops.Blocker {
-	for _, defect := range a.introduced(settings, target) {
+// checkKnownDefects blocks the upgrade to a release that breaks something that the node uses.
+func (a *assessor) checkKnownDefects(settings machineconfig.Talos, target version.Talos) nodeops.Blocker {
+	for _, defect := range a.introducedDefects(settings, target) {
 		if defect.Blocks() {
 			return nodeops.Blocked(controlplanev1.KnownDefectReason, "%s", defect.WithOverride())
 		}
@@ -52,7 +52,8 @@ func (a *assessor) knownHarm(settings machineconfig.Talos, target version.Talos)
 	return nodeops.Blocker{}
 }
 
-// releaseWarnings reports on every release that the node has yet to be upgraded to, so that a later hop holds no surprise.
+// releaseWarnings returns the known defects of each Talos release ahead of the node, and what Ichor cannot check for
+// it.
 func (a *assessor) releaseWarnings(settings machineconfig.Talos) []string {
 	stops := a.Stops
 	if len(stops) == 0 {
@@ -62,7 +63,7 @@ func (a *assessor) releaseWarnings(settings machineconfig.Talos) []string {
 	var warnings []string
 
 	for _, release := range upgradepath.ReleasesAhead(a.Current, nodeops.System{Version: settings.Version}, stops) {
-		for _, defect := range a.introduced(settings, release) {
+		for _, defect := range a.introducedDefects(settings, release) {
 			warnings = append(warnings, defect.Message)
 		}
 
@@ -79,6 +80,7 @@ func (a *assessor) releaseWarnings(settings machineconfig.Talos) []string {
 	return warnings
 }
 
+// lacksImagesOf reports whether the node needs a default image of the release (etcd or pause) that Ichor does not know.
 func (a *assessor) lacksImagesOf(release version.Talos) bool {
 	images := version.ImagesOf(release.String())
 	if images[version.EtcdImage] != "" && images[version.PauseImage] != "" {
@@ -90,15 +92,15 @@ func (a *assessor) lacksImagesOf(release version.Talos) bool {
 	return len(needs.Unknown) > 0
 }
 
-// reassurances returns remarks that a known defect does not affect the node's upgrade, although others warn of it. Only
-// a preview shows them, because the plan would list them as warnings.
+// reassurances returns remarks that a well-known defect of a release ahead does not affect this node. Only a preview
+// shows them, because the plan would list them as warnings.
 func (a *assessor) reassurances(target nodeops.System) []string {
 	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
 
 	var remarks []string
 
 	for _, release := range upgradepath.ReleasesAhead(a.Current, target, a.Stops) {
-		if remark := a.exposure(settings, a.Node.Active).Reassurance(release); remark != "" {
+		if remark := a.defectSubject(settings, a.Node.Active).Reassurance(release); remark != "" {
 			remarks = append(remarks, remark)
 		}
 	}

@@ -11,25 +11,26 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-func (a *assessor) kept() [][]byte {
-	if a.Kept == nil {
+func (a *assessor) earlierConfigs() [][]byte {
+	if a.EarlierConfigs == nil {
 		return nil
 	}
 
-	return a.Kept()
+	return a.EarlierConfigs()
 }
 
 // reverts reports whether the stage only restores values from a config that the node ran earlier. Later stages are not
 // considered, so that a patch that waits for a reboot does not hold up the deletion of a harmful patch.
 func (a *assessor) reverts(stage configchange.Changes, desired configchange.Config) bool {
-	return slices.ContainsFunc(a.kept(), func(kept []byte) bool {
+	return slices.ContainsFunc(a.earlierConfigs(), func(kept []byte) bool {
 		previous, err := configchange.Parse(kept)
 
 		return err == nil && stage.Restore(desired, previous)
 	})
 }
 
-// takeBack replaces the work with the next stage toward the node's last good config. It does not depend on the desired config.
+// takeBack replaces the work with the next stage toward the node's last good config, whatever the desired config is. It
+// sets TakenBack once nothing more can be reverted, and Irreversible to the parts that must stay.
 func (a *assessor) takeBack() {
 	trial := &a.History.Trial
 
@@ -51,7 +52,7 @@ func (a *assessor) takeBack() {
 		return
 	}
 
-	now, config, err := configchange.NextStage(a.active, target, changes)
+	stage, config, err := configchange.NextStage(a.active, target, changes)
 	if err != nil {
 		a.Work = nodeops.Work{}
 		a.Problem = nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "cannot take the change back: %v", err)
@@ -61,11 +62,11 @@ func (a *assessor) takeBack() {
 
 	a.Config = config
 	a.InSync = false
-	a.Work = a.configWork(now, config)
+	a.Work = a.configWork(stage, config)
 	a.Work.Goal = trial.Goal
 	a.Work.Purpose = nodeops.PurposeTakeBack
 	a.Work.Signature = nodeops.Signature(nodeops.Digest("take back", string(a.Work.Signature)))
-	a.Work.Summary = "take back the config changes at " + prose.Names(now.Paths())
+	a.Work.Summary = "take back the config changes at " + prose.Names(stage.Paths())
 
 	if a.Work.Reboots() {
 		a.Work.Summary += " with a reboot"
@@ -75,8 +76,8 @@ func (a *assessor) takeBack() {
 // lastGood returns the config that the node ran before its last change. The result is false if that config is not
 // stored, or cannot be parsed.
 func (a *assessor) lastGood() (configchange.Config, bool) {
-	for _, kept := range append([][]byte{a.Node.Active}, a.kept()...) {
-		if nodeops.Hash(kept) == a.History.Trial.Previous {
+	for _, kept := range append([][]byte{a.Node.Active}, a.earlierConfigs()...) {
+		if nodeops.Hash(kept) == a.History.Trial.LastGoodConfig {
 			config, err := configchange.Parse(kept)
 
 			return config, err == nil

@@ -15,14 +15,14 @@ func TestTakeBackRestoresTheKeptLastGoodConfigAndIsImpossibleWithoutIt(t *testin
 	s := upToDate(bundle)
 	good := withDebug(s.Node.Active)
 
-	s.History.Trial = nodeops.Trial{Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(good)}
+	s.History.Trial = nodeops.Trial{Goal: assess.Assess(*s).Goals[nodeops.KindConfig], LastGoodConfig: nodeops.Hash(good)}
 	s.TakeBack = true // the rollout of the running config has failed
 
 	if got := assess.Assess(*s); got.Work.Pending() || !strings.Contains(got.Irreversible, "Secret with its last good config is missing") {
 		t.Errorf("without the kept config: work %q, irreversible %q", got.Work.Summary, got.Irreversible)
 	}
 
-	s.Kept = keeping(good)
+	s.EarlierConfigs = keeping(good)
 
 	if got := assess.Assess(*s); !got.Work.TakesBack() || got.InSync || !bytes.Equal(got.Config, good) {
 		t.Errorf("with the kept config: work %+v, in sync %t", got.Work, got.InSync)

@@ -28,7 +28,8 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 
 	a.Warnings = a.releaseWarnings(settings)
 
-	// A node that waits for a later hop gets no goal. A different one would cancel its operation and clear its failure.
+	// While the upgrade path keeps the node at its version, record no goal: a new goal would look like an edit by the
+	// user, which cancels a running operation and clears a failure.
 	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
 	if waits {
 		return nodeops.Work{}, nodeops.Blocker{}
@@ -64,16 +65,16 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocker{} // the Machine's own installer image overrides the schematic
 	}
 
-	if harm := a.knownHarm(settings, target); harm.Blocks() {
+	if harm := a.checkKnownDefects(settings, target); harm.Blocks() {
 		return nodeops.Work{}, harm
 	}
 
-	ignored, only := a.ignoredArguments(settings, rendered.Bytes, target)
-	if only && !a.FromFiles {
+	argumentsIgnored, onlyChange := a.ignoredArguments(settings, rendered.Bytes, target)
+	if onlyChange && !a.FromFiles {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the upgrade would have no effect: %s", argumentsIgnoredByGRUB)
 	}
 
-	if ignored {
+	if argumentsIgnored {
 		a.remarks = append(a.remarks, argumentsIgnoredByGRUB)
 	}
 
@@ -85,7 +86,8 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 	}, nodeops.Blocker{}
 }
 
-// upgradeImpact chooses the legacy Upgrade call before Talos 1.13, and for kernel arguments on a node without a UKI.
+// upgradeImpact chooses how to upgrade. Talos before 1.13 has only the legacy Upgrade call, and only that call keeps
+// the config's kernel arguments on a node that does not boot a unified kernel image (UKI).
 func (a *assessor) upgradeImpact() nodeops.Impact {
 	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
 	if !a.running.Contract().AtLeast(13) || needsKernelArgs {

@@ -61,7 +61,7 @@ func TestConfigChangeThatOnlyUpdatesTheInstallerImageIsNotRecordedForATakeBack(t
 	s.Node.Version = "v1.13.10" // its config still names the installer of v1.13.9
 
 	o := steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Poll: steps.Poll{Node: s.Node, Assessment: assess.Assess(*s)}}
-	o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
+	o.GrantedID = nodeops.OperationID(o.Assessment.Work, o.State.History)
 
 	if record := steps.Next(o).State.Record; record.Work.Kind != nodeops.KindConfig || record.Trial != nil {
 		t.Errorf("got work %q with trial %+v, want a config change without one", record.Work.Summary, record.Trial)

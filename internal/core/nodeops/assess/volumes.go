@@ -19,17 +19,18 @@ func (a *assessor) facts() configchange.Node {
 	return facts
 }
 
-// volumesOf returns the node's volumes that changes edit.
+// volumesOf returns the identities of the node's existing volumes that the changes edit.
 func (a *assessor) volumesOf(changes configchange.Changes) volumes.Known {
 	return volumes.Known(nil).With(a.Node.Volumes.Select(changes.Volumes()))
 }
 
-// howToMove offers to erase the volumes to which the config change cannot be applied.
+// howToMove returns advice on erasing the volumes whose new settings cannot be applied in place, or "" if there are
+// none.
 func (a *assessor) howToMove() string {
 	return a.volumesOf(a.changes.With(configchange.Impossible)).HowToMove(a.Input.Machine.Name)
 }
 
-// warnOfUnsafeVolumes gives the edits that make the node's partitions safe.
+// warnOfUnsafeVolumes warns of volume settings that put the data on the node's partitions at risk, once it is in sync.
 func (a *assessor) warnOfUnsafeVolumes() {
 	if a.Layout == nil || !a.InSync || !slices.ContainsFunc(a.Node.Volumes, func(status volumes.Status) bool { return status.Partition }) {
 		return
@@ -40,7 +41,8 @@ func (a *assessor) warnOfUnsafeVolumes() {
 	}
 }
 
-// placements returns what a config does to the node's disks, if those are known.
+// placements returns where a config would create volumes, once those that the change erases are gone. It returns nil if
+// the change concerns no disk, or the disks are unknown.
 func (a *assessor) placements(config []byte) []volumes.Placement {
 	if a.Disks == nil || !a.changes.TouchDisks() {
 		return nil
@@ -51,7 +53,8 @@ func (a *assessor) placements(config []byte) []volumes.Placement {
 	return volumes.ForChange(a.Node.Active, config, kept, func() []volumes.Disk { return disks })
 }
 
-// placeVolumes adds the affected disks to the work's summary. It blocks the work while a placement lacks the user's consent.
+// placeVolumes names the disks that a config change writes to in its summary, or blocks it until the user has
+// consented.
 func (a *assessor) placeVolumes() {
 	if a.Work.Kind != nodeops.KindConfig {
 		return
@@ -110,7 +113,7 @@ func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s", loss.Problem)
 }
 
-// unreadyVolumes keeps a node from counting as up to date while it lacks a volume of its config. Pending work may correct that.
+// unreadyVolumes reports a volume that is not ready as a problem, unless pending work may still correct it.
 func (a *assessor) unreadyVolumes() nodeops.Blocker {
 	switch problem := a.Node.Volumes.Problem(); {
 	case problem == "" || a.Work.Pending():

@@ -108,7 +108,7 @@ func Describe(state secrets.CARotation) string {
 	const finished = "The rotation of the %s has finished. Download the %s, and back up the secrets bundle again"
 
 	switch {
-	case state.Rotates(secrets.KubernetesCA) && state.Phase == secrets.CAIssue && !state.AwaitsSwitch():
+	case state.Rotates(secrets.KubernetesCA) && state.Phase == secrets.CAIssue && !state.AwaitsSwitch(): // all API servers use the new CA
 		return describePhase(state.CA, state.Phase) + ", and restarts the pods in kube-system"
 	case state.Running():
 		return describePhase(state.CA, state.Phase)
@@ -122,7 +122,7 @@ func Describe(state secrets.CARotation) string {
 // awaited returns what must happen before a rotation starts or a phase ends, as the end of the sentence "waiting for
 // ...". It returns "" if nothing must.
 func awaited(c *schedule.Input, r *Rotation) string {
-	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
+	// Every Machine must have the current phase's config, including those that have yet to boot.
 	if unsettled := pendingMachines(c); unsettled != "" {
 		return unsettled
 	}
@@ -135,19 +135,19 @@ func awaited(c *schedule.Input, r *Rotation) string {
 		return "the workload cluster's API server"
 	case starting && len(r.Unmanaged) > 0:
 		return "you to adopt or delete the Nodes that have no Machine, which the rotation would make unreachable: " + prose.Names(r.Unmanaged)
-	case c.Verdict.Watching: // the next phase changes every desired config, which would end that watch
+	case c.Verdict.Watching: // the next phase changes all configs, after which that change could not be taken back
 		return "the watch period of the last config change to end"
-	case r.TalosconfigDue: // the talosconfig Secret never stops working
+	case r.TalosconfigDue: // otherwise, the next phase could lock its users out
 		return "the bootstrap provider to renew the talosconfig Secret"
-	case r.KubeconfigDue: // nor does the kubeconfig Secret
+	case r.KubeconfigDue: // likewise
 		return "the CA Secret and the kubeconfig Secret to be renewed"
 	default:
 		return unavailableNodes(c, r)
 	}
 }
 
-// Decide decides whether a rotation advances. Ordinary operations bring each phase to the nodes. The input must
-// have its Verdict, and assessments for the stored phase.
+// Decide decides whether a CA rotation starts or enters its next phase, and otherwise what it waits for. Ordinary
+// config changes bring each phase to the nodes. The input must have its Verdict, and assessments for the stored phase.
 func Decide(c *schedule.Input, r *Rotation) Decision {
 	if !r.Pending() {
 		return Decision{}
@@ -170,7 +170,8 @@ func decide(c *schedule.Input, r *Rotation) Decision {
 	}
 
 	// Once the API servers use the new CA, running pods cannot reach them. Their restart therefore comes before any other wait.
-	if r.CA == secrets.KubernetesCA && r.State.Phase == secrets.CAIssue && (!r.State.AwaitsSwitch() || controlPlaneUpdated(c)) {
+	switched := !r.State.AwaitsSwitch() || controlPlaneUpdated(c)
+	if r.CA == secrets.KubernetesCA && r.State.Phase == secrets.CAIssue && switched {
 		if decision := r.Pods().decide(r.State, c.Now); decision.Blocks() {
 			return decision
 		}
@@ -238,7 +239,7 @@ func rotationObstacle(c *schedule.Input, r *Rotation) string {
 // inPlaceObstacle returns why the settings keep Ichor from changing a node's config, or "". Locks and pauses do not
 // count, because they only delay that.
 func inPlaceObstacle(settings *nodeops.Settings) string {
-	switch hold := settings.Hold; {
+	switch hold := settings.Prohibition; {
 	case settings.Replace:
 		return "pool " + settings.Pool + " has strategy Replace; remove that setting until the rotation has finished"
 	case hold.Reason == controlplanev1.PlanOnlyReason, hold.Reason == controlplanev1.NodeOperationsDisabledReason:
@@ -315,7 +316,8 @@ func (t Trust) lag(state secrets.CARotation) string {
 	}
 }
 
-// AddToPlan adds the state of the CAs to the summary. A rotation leaves the reason to any operation or problem of a node.
+// AddToPlan adds a CA rotation, or a mismatch of CAs, to the plan. The rotation sets the reason only if the nodes are
+// all up to date.
 func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.Plan {
 	p.CARotation = decision.Phase
 

@@ -39,7 +39,7 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 		"OnDelete":            {change: func(r *rotation) { r.OnDelete = true }, reason: blocked, message: "OnDelete"},
 		"Replace":             {change: func(r *rotation) { r.Get("a2").Settings.Replace = true }, reason: blocked, message: "pool a has strategy Replace"},
 		"Report":              {change: func(r *rotation) { r.Get("a2").Settings.ReportConfig = true }, reason: blocked, message: "set it to Apply"},
-		"PlanOnly":            {change: func(r *rotation) { r.Get("a2").Settings.Hold = planOnly }, reason: blocked, message: "it must change the config of Machine a2, but set it to Automatic"},
+		"PlanOnly":            {change: func(r *rotation) { r.Get("a2").Settings.Prohibition = planOnly }, reason: blocked, message: "it must change the config of Machine a2, but set it to Automatic"},
 		"unreachable node":    {change: func(r *rotation) { r.Get("b1").Assessment = unreachable }, reason: waiting, message: "Machine b1: the node is unreachable"},
 		"deletion":            {change: func(r *rotation) { r.Get("b1").Deleting = true }, reason: waiting, message: "Machine b1: it is being deleted"},
 		"failed change":       {change: func(r *rotation) { r.Get("b1").State.Failure.Kind = nodeops.KindConfig }, reason: waiting, message: "has failed"},

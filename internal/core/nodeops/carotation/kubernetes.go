@@ -46,15 +46,15 @@ type SystemWorkload struct {
 	Complete  bool
 }
 
-// decide returns what the phase that issues from the new Kubernetes CA still needs from the pods, or the zero value
-// once those in kube-system trust that CA.
+// decide handles the pods once the control plane has the new Kubernetes CA. It waits until new pods get that CA, has
+// the switch recorded, and then restarts the workloads in kube-system. It returns the zero value when all that is done.
 func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	switch {
 	case p.Unreadable != "":
 		return waitingFor("the workload cluster's API server: " + p.Unreadable)
-	case state.HasReplaced(p.Published):
+	case state.HasReplaced(p.Published): // new pods still get the old CA
 		return waitingFor("the controller manager to publish the new CA in ConfigMap kube-system/kube-root-ca.crt")
-	case state.AwaitsSwitch():
+	case state.AwaitsSwitch(): // advancing records the time of the switch
 		return advancing("all API servers have the new CA")
 	}
 
@@ -121,7 +121,8 @@ func controlPlaneUpdated(c *schedule.Input) bool {
 	return slices.ContainsFunc(c.Machines, isControlPlane) && !slices.ContainsFunc(c.Machines, lags)
 }
 
-// unavailableNodes holds a rotation of the Kubernetes CA until every kubelet has shown that it works with the current phase.
+// unavailableNodes describes the unavailable nodes during a rotation of the Kubernetes CA, or returns "". Such a node's
+// kubelet has not shown that it works with the current phase.
 func unavailableNodes(c *schedule.Input, r *Rotation) string {
 	var problems []string
 
@@ -159,8 +160,8 @@ func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trus
 		"turn off rotate-server-certificates and serverTLSBootstrap on the control plane until the rotation has finished"
 }
 
-// kubernetesLag is lag for the Kubernetes CA. Only the last phase needs a check, because each operation has waited for
-// its components to restart.
+// kubernetesLag returns what a node lacks for the current phase of a Kubernetes CA rotation, or "". Only dropping the
+// old CA needs a check: in the other phases, the node's operation has already waited for its components to restart.
 func (t Trust) kubernetesLag(state secrets.CARotation) string {
 	if state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted) {
 		return "it still accepts the old CA; if spec.acceptedCAsSecretRef of the TalosClusterConfig lists that CA, remove it there"

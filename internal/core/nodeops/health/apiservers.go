@@ -22,24 +22,24 @@ type APIServer struct {
 // APIServers are those of the control-plane Machines that have joined and are not being deleted.
 type APIServers []APIServer
 
-// Direct reports whether the manager has a route to the API servers. Without one, only their pods can be checked.
-func (a APIServers) Direct() bool {
+// Routable reports whether the manager has a route to the API servers. Without one, only their pods can be checked.
+func (a APIServers) Routable() bool {
 	return slices.ContainsFunc(a, func(server APIServer) bool { return server.Responded })
 }
 
 // Serves reports whether a server is ready, as far as the manager can tell.
 func (a APIServers) Serves(server APIServer) bool {
-	if a.Direct() {
+	if a.Routable() {
 		return server.NotReady == ""
 	}
 
 	return server.PodReady
 }
 
-// Given adjusts the servers to the state of the control-plane endpoint. Serves trusts a ready pod if no server has
-// responded, but while the endpoint fails, a pod's status may be stale. Given then marks all servers as having
-// responded, so that Serves requires /readyz.
-func (a APIServers) Given(endpointFails bool) APIServers {
+// GivenEndpointFails returns the servers as Serves should see them. Without a route to any server, Serves trusts the
+// readiness of their pods. While the control-plane endpoint fails, that status may be stale, so this marks all servers
+// as having responded, and Serves then requires /readyz.
+func (a APIServers) GivenEndpointFails(endpointFails bool) APIServers {
 	if !endpointFails {
 		return a
 	}
@@ -59,7 +59,7 @@ func (a APIServers) ServedBy(machine string) bool {
 	return a.Serves(own)
 }
 
-// Split separates a Machine's API server from the others.
+// Split separates a Machine's API server from the others. If the Machine has none, own is a server that is not ready.
 func (a APIServers) Split(machine string) (own APIServer, others APIServers) {
 	own.NotReady = "it has not joined"
 

@@ -53,8 +53,8 @@ type Check struct {
 	// GivenUp is true for a failed service that Talos does not start again in this boot.
 	GivenUp bool
 
-	// Ended is true for a static pod that the kubelet admits again only when it starts.
-	Ended bool
+	// PodRejected is true for a static pod that the kubelet admits again only when it starts.
+	PodRejected bool
 
 	// Unregistered is true for a missing Node, which the kubelet also registers only when it starts.
 	Unregistered bool

@@ -86,7 +86,7 @@ func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
 		check.Problem = name + " has no pod"
 
 		return check
-	case !carries(pod, wanted.Versions):
+	case !hasAnnotations(pod, wanted.Versions):
 		check.Problem = "its kubelet has not reported a " + name + " pod with the new config"
 		check.Severity = Outdated
 	case !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == wanted.Image }):
@@ -97,13 +97,13 @@ func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
 	}
 
 	for _, container := range pod.Status.ContainerStatuses {
-		check.Run += container.ContainerID
+		check.Run += container.ContainerID // a restart changes it
 	}
 
 	return check
 }
 
-func carries(pod *corev1.Pod, versions map[string]string) bool {
+func hasAnnotations(pod *corev1.Pod, versions map[string]string) bool {
 	for annotation, version := range versions {
 		if pod.Annotations[annotation] != version {
 			return false
@@ -149,7 +149,8 @@ func (k Kubernetes) nodeCheck(bootID string) Check {
 	return check
 }
 
-// kubeletVersionCheck leaves a missing Node to nodeCheck.
+// kubeletVersionCheck fails while the Node reports another version than the image has. nodeCheck reports a missing
+// Node.
 func (k Kubernetes) kubeletVersionCheck(image string) Check {
 	check := Check{Name: "kubelet version"}
 
@@ -161,7 +162,7 @@ func (k Kubernetes) kubeletVersionCheck(image string) Check {
 	return check
 }
 
-// isTagged reports whether an image's tag is a version. The tag may have a suffix such as -fat, and a digest.
+// isTagged reports whether an image's tag is the version, which a suffix such as -fat and a digest may follow.
 func isTagged(image, version string) bool {
 	image, _, _ = strings.Cut(image, "@")
 

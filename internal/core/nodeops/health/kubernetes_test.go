@@ -79,7 +79,7 @@ func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 			test.change(&found)
 
 			var got string
-			for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Upgraded()) {
+			for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.UpgradedImages()) {
 				got += result.Problem
 			}
 

@@ -54,16 +54,16 @@ func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	riskOf := func(changes ...configchange.Change) health.Risk { return health.RiskOf(changes, onControlPlane) }
 
 	check.Equal(t, health.Risk{}, riskOf())
-	check.Equal(t, health.Risk{Contained: true, Placement: true}, riskOf(label))
+	check.Equal(t, health.Risk{LowRisk: true, Placement: true}, riskOf(label))
 	check.Equal(t, health.Risk{Placement: true}, riskOf(taint))
-	check.Equal(t, health.Risk{Contained: true}, riskOf(document("KmsgLogConfig")))
+	check.Equal(t, health.Risk{LowRisk: true}, riskOf(document("KmsgLogConfig")))
 	check.Equal(t, health.Risk{Placement: true}, riskOf(label, document("SysfsConfig")))
 
 	unknown := riskOf(document("FutureConfig"))
-	check.EqualIn(t, "an unknown setting: Contained", false, unknown.Contained)
+	check.EqualIn(t, "an unknown setting: Contained", false, unknown.LowRisk)
 	check.EqualIn(t, "its placement is checked", true, unknown.Placement)
 	check.EqualIn(t, "the number of its probes, which is all", 18, len(unknown.Probes))
-	check.EqualIn(t, "the leaders that it concerns", []string{"kube-controller-manager", "kube-scheduler"}, unknown.Elected)
+	check.EqualIn(t, "the leaders that it concerns", []string{"kube-controller-manager", "kube-scheduler"}, unknown.LeaderElected)
 }
 
 func TestNodePressureIsAsSevereAsACrash(t *testing.T) {
@@ -82,7 +82,7 @@ func TestChangeNamesTheLeaderElectedComponentsThatItAffects(t *testing.T) {
 		"KubeletConfig":               nil,
 	} {
 		t.Run(kind, func(t *testing.T) {
-			check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, onControlPlane).Elected)
+			check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, onControlPlane).LeaderElected)
 		})
 	}
 }

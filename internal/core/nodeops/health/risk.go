@@ -14,8 +14,8 @@ import (
 // Risk is what a config change can harm, and so how it is checked. The zero value gets the canary pod, the check of the
 // node's workloads and the watch period.
 type Risk struct {
-	// Contained is true if the change alters neither how pods run nor what the cluster depends on. It gets none of those three.
-	Contained bool
+	// LowRisk is true if the change alters neither how pods run nor what the cluster depends on. It gets none of those three.
+	LowRisk bool
 
 	// Placement is true if the change decides which pods the scheduler may put on the node.
 	Placement bool
@@ -23,8 +23,8 @@ type Risk struct {
 	// Probes test what it can break while every process stays healthy.
 	Probes []string
 
-	// Elected names the components that it concerns, and that work only on the control-plane node that leads them.
-	Elected []string
+	// LeaderElected names the components that it concerns, and that work only on the control-plane node that leads them.
+	LeaderElected []string
 }
 
 var (
@@ -39,19 +39,19 @@ var (
 )
 
 // unknownRisk is that of a setting that risks lacks.
-var unknownRisk = Risk{Placement: true, Probes: allProbes, Elected: slices.Concat(controllerManager, scheduler)}
+var unknownRisk = Risk{Placement: true, Probes: allProbes, LeaderElected: slices.Concat(controllerManager, scheduler)}
 
 // risks is the table of what each setting can harm. Its locations have the form that configchange.Changes.Touch
-// accepts. A setting has the first contained risk that lists it, or else all risks that do.
+// accepts. A setting has the first LowRisk row that lists it, or else all rows that do.
 var risks = []struct {
 	risk Risk
 	at   []string
 }{
-	{Risk{Contained: true, Placement: true}, []string{
+	{Risk{LowRisk: true, Placement: true}, []string{
 		"/machine/nodeLabels", "/machine/nodeAnnotations", "KubeNodeConfig/labels", "KubeNodeConfig/annotations",
 		"/cluster/allowSchedulingOnControlPlanes", "/cluster/allowSchedulingOnMasters",
 	}},
-	{Risk{Contained: true}, []string{"/machine/logging", "KmsgLogConfig", "EventSinkConfig", "/cluster/adminKubeconfig"}},
+	{Risk{LowRisk: true}, []string{"/machine/logging", "KmsgLogConfig", "EventSinkConfig", "/cluster/adminKubeconfig"}},
 
 	// A taint can evict pods.
 	{Risk{Placement: true}, []string{"/machine/nodeTaints", "KubeNodeConfig/taints"}},
@@ -81,10 +81,10 @@ var risks = []struct {
 
 	// The control plane. An API server gets its requests for new pods only from the controller manager.
 	{Risk{Probes: []string{ProbeAPIPort}}, []string{"/cluster/controlPlane", "KubeAPIServerConfig/apiPort"}},
-	{Risk{Probes: []string{ProbeEndpoint, ProbeWrites, ProbeKubeletAccess, ProbeToken}, Elected: controllerManager}, apiServerSettings},
-	{Risk{Probes: []string{ProbeWrites}, Elected: controllerManager}, requestSettings},
-	{Risk{Elected: controllerManager}, []string{"/cluster/controllerManager", "/machine/controlPlane/controllerManager", "KubeControllerManagerConfig"}},
-	{Risk{Elected: scheduler}, []string{"/cluster/scheduler", "/machine/controlPlane/scheduler", "KubeSchedulerConfig"}},
+	{Risk{Probes: []string{ProbeEndpoint, ProbeWrites, ProbeKubeletAccess, ProbeToken}, LeaderElected: controllerManager}, apiServerSettings},
+	{Risk{Probes: []string{ProbeWrites}, LeaderElected: controllerManager}, requestSettings},
+	{Risk{LeaderElected: controllerManager}, []string{"/cluster/controllerManager", "/machine/controlPlane/controllerManager", "KubeControllerManagerConfig"}},
+	{Risk{LeaderElected: scheduler}, []string{"/cluster/scheduler", "/machine/controlPlane/scheduler", "KubeSchedulerConfig"}},
 
 	// No probe tests these.
 	{Risk{}, []string{
@@ -104,13 +104,13 @@ var risks = []struct {
 	}},
 }
 
-// RiskOf combines the risks of a node's changes. The result is Contained only if every change is, and has the probes
+// RiskOf combines the risks of a node's changes. The result is LowRisk only if every change is, and has the probes
 // and the leader-elected components of all changes, except those that a worker lacks.
 func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	parts := xslices.FlatMap(changes.Effective(), risksOf)
 	anyPart := func(matches func(Risk) bool) bool { return slices.ContainsFunc(parts, matches) }
 	sum := Risk{
-		Contained: len(parts) > 0 && !anyPart(func(r Risk) bool { return !r.Contained }),
+		LowRisk:   len(parts) > 0 && !anyPart(func(r Risk) bool { return !r.LowRisk }),
 		Placement: anyPart(func(r Risk) bool { return r.Placement }),
 	}
 
@@ -122,8 +122,8 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	}
 
 	for _, component := range slices.Concat(controllerManager, scheduler) {
-		if controlPlane && anyPart(func(r Risk) bool { return slices.Contains(r.Elected, component) }) {
-			sum.Elected = append(sum.Elected, component)
+		if controlPlane && anyPart(func(r Risk) bool { return slices.Contains(r.LeaderElected, component) }) {
+			sum.LeaderElected = append(sum.LeaderElected, component)
 		}
 	}
 
@@ -131,13 +131,13 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 }
 
 // risksOf looks one change up in the table risks. It returns the risk of every row that lists the changed setting, or
-// unknownRisk if no row does. A Contained row lists harmless fields, such as the labels in KubeNodeConfig, and is more
+// unknownRisk if no row does. A LowRisk row lists harmless fields, such as the labels in KubeNodeConfig, and is more
 // specific than a row for their whole document, so it is returned alone.
 func risksOf(change configchange.Change) []Risk {
-	// Adding or removing a whole document matches the rows of all its fields. If that may restart or interrupt something,
-	// the document has more than harmless fields, so the Contained rows do not count.
+	// Adding or removing a whole document matches the rows of all its fields. If that may interrupt something, the
+	// document has more than low-risk fields, so those rows do not count.
 	wholeDocument := len(change.Path) == 0
-	ignoreContained := wholeDocument && mayInterrupt(change)
+	ignoreLowRisk := wholeDocument && mayInterrupt(change)
 
 	var found []Risk
 
@@ -145,9 +145,9 @@ func risksOf(change configchange.Change) []Risk {
 		listed := configchange.Changes{change}.Touch(row.at...)
 
 		switch {
-		case listed && !row.risk.Contained:
+		case listed && !row.risk.LowRisk:
 			found = append(found, row.risk)
-		case listed && !ignoreContained:
+		case listed && !ignoreLowRisk:
 			return []Risk{row.risk}
 		}
 	}

@@ -47,9 +47,9 @@ func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 	return xslices.Map(machines, func(m *clusterv1.Machine) Worker { return Worker{Labels: m.Labels, Unchangeable: unchangeable[m.Name]} })
 }
 
-// Accepts reports whether Ichor takes on a Cluster API update of workers in place. If it declines, Cluster API replaces
-// the Machines, which erases their disks, whereas it waits for an accepted update without limit. So while the changes
-// of any worker are only reported and not applied, Ichor accepts every update that can be made in place.
+// Accepts reports whether Ichor performs a Cluster API update of workers in place. If it declines, Cluster API replaces
+// the Machines, which erases their disks. So if the user has any worker's changes only reported, Ichor accepts every
+// update that can be made in place: Cluster API then waits, and nothing changes.
 func Accepts(tcp *controlplanev1.TalosControlPlane, update Update) bool {
 	onlyReported := func(w Worker) bool { return OnlyReported(tcp, w.Labels) }
 	needsReplacement := func(w Worker) bool { return w.Unchangeable || hasStrategyReplace(tcp, w.Labels) }

@@ -16,8 +16,8 @@ import (
 // A failure outlives its Machine. TrackFailures keeps a copy of it, and Watch stores that on the Machine that would get
 // the change next. From there, a retry or an edit ends it like any other.
 
-// TrackFailures brings the cluster's FailedChanges up to date. Those are copies of the Machines' failures, which keep a
-// rollout stopped if a failed Machine is deleted. The copy of a deleted Machine stays until its change has ended.
+// TrackFailures returns the cluster's FailedChanges, brought up to date. They are copies of the Machines' failures, and
+// keep a rollout stopped if a failed Machine is deleted. Such a copy stays until the user edits or retries the change.
 func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 	tracked := nodeops.FailedChanges{}
 	gone := maps.Clone(c.FailedChanges)
@@ -25,8 +25,8 @@ func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 	for i := range c.Machines {
 		m := &c.Machines[i]
 
-		// failedChangeOf handles the entry of an existing Machine, unless an earlier Machine of that name left it.
-		if m.Deleting || !gone[m.Name].Departed {
+		// An existing Machine's entry is renewed below. That of an earlier Machine with the same name stays in gone.
+		if m.Deleting || !gone[m.Name].MachineDeleted {
 			delete(gone, m.Name)
 		}
 
@@ -37,7 +37,7 @@ func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 
 	for name, change := range gone {
 		_, failedAgain := tracked[name]
-		if change = markDeparted(c, change); !failedAgain && !ended(c, &change) {
+		if change = markMachineDeleted(c, change); !failedAgain && !mayForget(c, &change) {
 			tracked[name] = change
 		}
 	}
@@ -53,13 +53,13 @@ func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedCha
 
 	switch {
 	case m.Deleting && wasKnown && (known.Stuck || failure.Kind != ""): // the deletion ends a stuck operation without a failure
-		return markDeparted(c, known), true
+		return markMachineDeleted(c, known), true
 	case failure.Kind == "", m.Assessment.Supersedes(failure.Kind, failure.Goal) && !m.Deleting:
 		return known, false
 	}
 
-	// Record the goals of all Machines for a new failure. Renew them only while this node shows that the failed change
-	// is still desired: if the node is unreachable, the others' goals may already be those of a later edit.
+	// The goals of all Machines identify the failed change. Record them for a new failure, and renew them only while this
+	// node shows that the change is still desired. Otherwise, they may already be those of a later edit.
 	sameChange := wasKnown && known.Failure.Kind == failure.Kind && known.Failure.Goal == failure.Goal
 	if !sameChange || m.Assessment.Goals[failure.Kind] == failure.Goal {
 		known = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
@@ -73,7 +73,7 @@ func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedCha
 	}
 
 	if m.Deleting {
-		return markDeparted(c, known), true
+		return markMachineDeleted(c, known), true
 	}
 
 	return known, true
@@ -85,8 +85,9 @@ var stepsWithChange = []nodeops.Step{
 	nodeops.StepRecover, nodeops.StepHeal, nodeops.StepCanaryAfter,
 }
 
-// failureOf returns the failure of an image or a config on a Machine, or the zero value. A failed reboot concerns only
-// its own node, and so may the loss of a worker that its provider can reclaim.
+// failureOf returns the failure of an image or a config on a Machine, or the zero value. An operation that is stuck
+// after the change counts too (stuck), except on a spot instance, which its provider may have reclaimed. A failed
+// reboot request does not count, because it concerns no other node.
 func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	record := &m.State.Record
 	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed()
@@ -113,24 +114,23 @@ func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
 	return slices.Compact(slices.Sorted(slices.Values(goals)))
 }
 
-// markDeparted marks a failed change as that of a deleted Machine. Another Machine must then store the failure, so that
-// the rollout stays stopped (see inheritFailure). HandedOver records that this is no longer needed: a remaining Machine
-// has stored the failure, or the user has overruled the take-back with the insist command.
-func markDeparted(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
+// markMachineDeleted marks a failed change as that of a deleted Machine. To keep the rollout stopped, another Machine must
+// then store the failure (see inheritFailure). HandedOver is set once one has, or the user has insisted on the change.
+func markMachineDeleted(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
 	causesTakeBack := change.Failure.Rollout != ""
 	overruled := causesTakeBack && insisted(c)
-	change.Departed = true
-	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || overruled
+	change.MachineDeleted = true
+	change.HandedOver = change.HandedOver || change.RecordedOnAny(c.Machines) || overruled
 
 	return change
 }
 
-// ended reports whether the failed change of a deleted Machine can be forgotten. If another Machine has stored the
-// failure, that is once a retry or an edit has cleared it there. Otherwise, the user must have edited the inputs, and
-// no remaining Machine may have the change or still want it.
-func ended(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
+// mayForget reports whether the failed change of a deleted Machine no longer matters. If another Machine has taken the
+// failure over, that is once a retry or an edit has cleared it there. Otherwise, the user must have edited the inputs,
+// and no remaining Machine may have the change or still want it.
+func mayForget(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
 	if change.HandedOver {
-		return !change.HeldIn(c.Machines)
+		return !change.RecordedOnAny(c.Machines)
 	}
 
 	mayStillWantIt := func(m nodeops.Machine) bool {
@@ -162,14 +162,14 @@ func successorOf(c *nodeops.Cluster, change *nodeops.FailedChange) *nodeops.Mach
 }
 
 func hasRolloutOf(m *nodeops.Machine, change *nodeops.FailedChange) bool {
-	return onTrial(m) && m.State.History.Trial.Rollout == change.Failure.Rollout
+	return hasCurrentChange(m) && m.State.History.Trial.Rollout == change.Failure.Rollout
 }
 
-// inheritFailure moves the failure of a Machine that is being deleted or gone to another one, so that the rollout stays stopped.
+// inheritFailure picks a failure of a deleted Machine that no other has taken over, and has it stored on a successor.
 func (w *watcher) inheritFailure() {
 	for _, name := range slices.Sorted(maps.Keys(w.FailedChanges)) {
 		change := w.FailedChanges[name]
-		if !change.Departed || change.HandedOver {
+		if !change.MachineDeleted || change.HandedOver {
 			continue
 		}
 
@@ -204,8 +204,8 @@ func inherited(machine string, change *nodeops.FailedChange, successor *nodeops.
 		failure.Check = health.CheckTalos
 	}
 
-	if failure.From == "" {
-		failure.From = machine
+	if failure.InheritedFrom == "" {
+		failure.InheritedFrom = machine
 		failure.Message = prose.Shorten(fmt.Sprintf("on Machine %s, which has been deleted: %s", machine, failure.Message))
 	}
 

@@ -14,8 +14,8 @@ import (
 // maxEarlier is how many configs a Machine keeps besides its last good one.
 const maxEarlier = 3
 
-// indexRecent adds a trial's rollout to w.recent if its watch period has not ended, and does the same for the node's
-// earlier trials. It does not matter whether the user has edited those changes since.
+// indexRecent adds to w.recent the rollouts of a node's last change and of its earlier ones that are still within their
+// watch period, even if the user has edited those changes since.
 func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	if trial.Reversible() && w.Now.Sub(trial.Time) < w.Timing.WatchPeriod(trial) {
 		w.recent[trial.Rollout] = true
@@ -26,14 +26,14 @@ func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	}
 }
 
-// StillWatched returns the changes of a node (a trial and the earlier ones that it keeps) that stay watched when the
-// node gets a further change, oldest first. A change that may have repaired the node drops all before it, because no
-// take-back may return to the broken config.
+// StillWatched returns those of a node's changes that can still be taken back after it gets another, oldest first. A
+// change that may have repaired the node ends the watch of all before it, so that no take-back returns to a broken
+// config.
 func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
 	for _, each := range append(slices.Clip(trial.Earlier), trial) {
-		mayHaveRepaired := each.Final || each.RepairsDrift || len(each.Failing) > 0 || (each.Reverts && !each.Contained)
+		mayHaveRepaired := each.NeverUndone || each.RepairsDrift || len(each.PriorSymptoms) > 0 || (each.Reverts && !each.LowRisk)
 		each.Earlier = nil
 
 		switch {
@@ -73,8 +73,8 @@ func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	}
 }
 
-// FailedEarlier finds a change before this trial whose rollout has failed. It returns that change's trial, with the
-// goal and the manifest records of this one, so that a single take-back to its previous config undoes both changes.
+// FailedEarlier finds a change before this trial whose rollout has failed. It returns that change's trial, extended
+// with this one's goal and manifest records, so that one take-back to its last good config undoes both changes.
 func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found bool) {
 	i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.FailedRollouts[earlier.Rollout] })
 	if i < 0 {
@@ -83,7 +83,7 @@ func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found boo
 
 	failed := trial.Earlier[i]
 	failed.Goal = trial.Goal
-	failed.Manifests.Spared = trial.Manifests.Spared
+	failed.Manifests.UnrevertedObjects = trial.Manifests.UnrevertedObjects
 	failed.Manifests.RevertedObjects = trial.Manifests.RevertedObjects
 
 	if failed.Manifests.Since.IsZero() {

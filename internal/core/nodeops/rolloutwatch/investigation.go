@@ -12,8 +12,8 @@ import (
 
 func reachable(m *nodeops.Machine) bool { return m.Assessment.Current.Version != "" }
 
-// evaluateInvestigations holds a rollout (by setting Suspect) while a node tests whether the change caused a failure.
-// It fails the rollout if the same workload has broken on two nodes just after the change, even though reverting did
+// evaluateInvestigations pauses a rollout (by setting Suspect) while a node tests whether the change caused a failure.
+// It fails the rollout if the same workload broke after the change on two nodes, even though reverting the change did
 // not bring it back: a revert does not repair all harm.
 func (w *watcher) evaluateInvestigations() {
 	type loss struct{ rollout, workload string }
@@ -24,7 +24,7 @@ func (w *watcher) evaluateInvestigations() {
 		m := &w.Machines[i]
 		trial := &m.State.History.Trial
 
-		if !trial.Investigation.Started() || !w.suspected(m) {
+		if !trial.Investigation.Started() || !w.mayTakeBack(m) {
 			continue
 		}
 
@@ -46,17 +46,15 @@ func (w *watcher) evaluateInvestigations() {
 	}
 }
 
-// blame acts on a lasting symptom for which the change on m is suspected, normally by failing its rollout. members are
-// the Machines with a watched change. If m is a spot instance, its provider may have reclaimed it instead. The rollout
-// then fails only if most changed workers have failed. Short of that, m reverts the change alone as a test, if it
-// responds.
+// blame acts on a lasting symptom that the change on m may have caused, normally by failing its rollout. members are
+// all Machines with a watched change. If m is a spot instance, its provider may have reclaimed it instead. Unless most
+// changed workers have failed too, m then only reverts the change as a test, if it responds.
 func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
 
-	// Through its manifests, a change can harm another node. That node's symptom is excused if it is an unreachable
-	// spot instance (manifests seldom take the Talos API down), or was created after the change and may only be slow to
-	// start.
+	// A change of manifests can harm another node. But that node's failure proves nothing if it is an unreachable spot
+	// instance, or was created after the change and may only be slow to start.
 	otherExcused := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
 		reclaimed := other.Interruptible && !reachable(&other)
 		added := other.Created.After(m.State.History.Trial.LastManifests().Since)
@@ -80,7 +78,7 @@ func (w *watcher) mostWorkersFail(members []*nodeops.Machine) bool {
 	failed := lists.Count(workers, func(m *nodeops.Machine) bool {
 		symptom := w.Symptoms[SymptomKey{symptomNode, m.Name}]
 
-		return symptom.New && symptom.Lasting
+		return symptom.SinceChange && symptom.Lasting
 	})
 
 	return failed > max(1, len(workers)/2)

@@ -22,11 +22,11 @@ const (
 // nodeTolerances is how many times longer than the endpoint a node or an etcd member may fail, so that a service can restart.
 const nodeTolerances = 3
 
-// NeedsControlPlane reports whether the caller must read etcd and the API servers for Watch: while a control-plane node
-// is changing or watched, or while any node has a revert pending.
+// NeedsControlPlane reports whether Watch needs the health of etcd and the API servers: while a control-plane node is
+// changing or within its watch period, and while any node is to revert a change, which may be urgent.
 func NeedsControlPlane(c *nodeops.Cluster) bool {
 	return slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool {
-		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Hold.Blocks()
+		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Prohibition.Blocks()
 		watched := c.Now.Sub(m.State.History.Trial.Time) < c.Timing.WatchPeriod(&m.State.History.Trial) ||
 			c.Now.Before(c.Timing.WatchEnds(&m.State.History.Trial))
 		changing := m.Leased || due || watched
@@ -57,8 +57,8 @@ type Symptom struct {
 	Problem string
 	Since   time.Time
 
-	// Lasting is true once it has outlasted its tolerance. New is true if it began during the rollout that is being watched.
-	Lasting, New bool
+	// Lasting is true once it has outlasted its tolerance. SinceChange is true if it began during a watched rollout.
+	Lasting, SinceChange bool
 }
 
 // Symptoms are those of a cluster.
@@ -70,8 +70,8 @@ func (s Symptoms) oldestFirst() []SymptomKey {
 	})
 }
 
-// observe collects the failures of the endpoint, the nodes and the etcd members that no running operation explains.
-// before holds those of the previous call.
+// observe sets w.Symptoms to the failures of the endpoint, the nodes and the etcd members that no running operation
+// explains. before holds those of the previous call, to tell how long each has lasted.
 func (w *watcher) observe(before Symptoms) {
 	w.Symptoms = Symptoms{}
 
@@ -81,7 +81,7 @@ func (w *watcher) observe(before Symptoms) {
 
 	if w.EndpointFails && !w.endpointMayPause() {
 		key := SymptomKey{Name: symptomEndpoint}
-		w.add(before, key, w.latest, "the control-plane endpoint is down: "+w.Vitals.Endpoint)
+		w.add(before, key, w.lastChanged, "the control-plane endpoint is down: "+w.Vitals.Endpoint)
 
 		if w.Symptoms[key].Lasting {
 			w.EndpointDown = w.Symptoms[key].Problem
@@ -89,7 +89,7 @@ func (w *watcher) observe(before Symptoms) {
 	}
 
 	sole := w.SoleControlPlane()
-	workersCutOff := sole != nil && rebooting(sole)
+	workersCutOff := sole != nil && rebooting(sole) // without the only API server, every node looks unhealthy
 
 	for i := range w.Machines {
 		m := &w.Machines[i]
@@ -102,7 +102,7 @@ func (w *watcher) observe(before Symptoms) {
 		}
 
 		if w.etcdFails(m) {
-			w.add(before, etcdSymptom(m.Name), w.latest, "the etcd member of Machine "+m.Name+" is unhealthy")
+			w.add(before, etcdSymptom(m.Name), w.lastChanged, "the etcd member of Machine "+m.Name+" is unhealthy")
 		}
 	}
 }
@@ -138,7 +138,7 @@ func (w *watcher) endpointMayPause() bool {
 		mayInterrupt := !m.Work().Light() && (m.Work().Impact != nodeops.ImpactNetwork || onlyWay)
 		restarts := m.Busy() && mayInterrupt
 
-		// A load balancer needs a while to trust its only backend again. The node's own checks wait for that.
+		// A load balancer may need a while to use its only backend again, so that outage can outlast the restart.
 		soleBackend := len(others) == 0 && !m.IsEndpoint
 
 		return restarts && (soleBackend || !servers.ServedBy(m.Name))
@@ -146,20 +146,19 @@ func (w *watcher) endpointMayPause() bool {
 }
 
 // add records a symptom, and how long it has lasted. changed is the Machine whose config change may have caused it, or
-// nil. Only a New symptom counts against a rollout. It is not New if it predates that change, if it is cluster-wide
-// while control-plane Machines are being replaced, or if no change is watched (w.latest is nil). While nothing at all
-// responds, the manager's own network may be down, so that time does not count.
+// nil. A symptom counts against a rollout (SinceChange) only if a change is being watched, the symptom began after that
+// change, and no replacement of control-plane Machines explains it.
 func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine, problem string) {
 	symptom, known := before[key]
 	if !known {
-		predatesChange := changed == nil || (onTrial(changed) && slices.Contains(changed.State.History.Trial.Failing, key.Name))
+		predatesChange := changed == nil || (hasCurrentChange(changed) && slices.Contains(changed.State.History.Trial.PriorSymptoms, key.Name))
 		ofReplacement := key.Machine == "" && w.ControlPlaneChanging
 
 		symptom.Since = w.Now
-		symptom.New = !predatesChange && !ofReplacement
+		symptom.SinceChange = !predatesChange && !ofReplacement
 	}
 
-	if w.Vitals.NoResponse {
+	if w.Vitals.NoResponse { // the manager's own network may be down, so this time does not count
 		symptom.Since = w.Now
 	}
 
@@ -170,7 +169,7 @@ func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine,
 
 	symptom.Problem = problem
 	symptom.Lasting = w.Now.Sub(symptom.Since) >= tolerance
-	symptom.New = symptom.New && w.latest != nil
+	symptom.SinceChange = symptom.SinceChange && w.lastChanged != nil
 
 	w.Symptoms[key] = symptom
 }
@@ -180,10 +179,10 @@ func SymptomsOf(machine string) []string {
 	return []string{symptomNode, symptomEndpoint, etcdSymptom(machine).Name}
 }
 
-// Aftermath returns a symptom that a Machine's last config change can have caused, or "".
-func (v Verdict) Aftermath(m *nodeops.Machine) string {
+// SymptomAfterChange returns a symptom that a Machine's last config change can have caused, or "".
+func (v Verdict) SymptomAfterChange(m *nodeops.Machine) string {
 	for _, key := range v.Symptoms.oldestFirst() {
-		if key.relatesTo(m) && !slices.Contains(m.State.History.Trial.Failing, key.Name) {
+		if key.relatesTo(m) && !slices.Contains(m.State.History.Trial.PriorSymptoms, key.Name) {
 			return v.Symptoms[key].Problem
 		}
 	}

@@ -35,8 +35,8 @@ type Verdict struct {
 	// Insisted is true if the user insists on the desired configs.
 	Insisted bool
 
-	// Repairing is true if a revert has repaired a node. The other nodes then get that revert, and nothing undoes it.
-	Repairing bool
+	// RevertHasRepaired is true if a revert has repaired a node. The other nodes then get that revert, and nothing undoes it.
+	RevertHasRepaired bool
 
 	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted
 	// the tolerance, unless an operation explains it.
@@ -59,13 +59,15 @@ type Verdict struct {
 	recent map[string]bool
 }
 
-// RolloutOf returns the running rollout that a change belongs to, or the empty string.
+// RolloutOf returns the ID of the running rollout that a node's change joins, or "". A change joins one that was
+// rendered from the same inputs, or else one that changes the same config paths.
 func (v Verdict) RolloutOf(change nodeops.Change) string {
 	return cmp.Or(v.rollouts[string(change.Revision)], v.rollouts[change.Paths])
 }
 
-// Baseline names the symptoms that exist before a Machine's change, for which the change is therefore not blamed.
-func (v Verdict) Baseline(orders Orders) []string {
+// ExistingSymptoms names the current symptoms of the cluster and of one node, for which its next change is not to
+// blame.
+func (v Verdict) ExistingSymptoms(orders Orders) []string {
 	var names []string
 
 	for key := range v.Symptoms {
@@ -74,7 +76,7 @@ func (v Verdict) Baseline(orders Orders) []string {
 		}
 	}
 
-	if orders.Failing {
+	if orders.NodeHasSymptom {
 		names = append(names, symptomNode)
 	}
 
@@ -88,8 +90,8 @@ type watcher struct {
 	*nodeops.Cluster
 	Verdict
 
-	// latest is the Machine that last got a change that is still desired, and is nil unless that was within the watch period.
-	latest *nodeops.Machine
+	// lastChanged is the Machine that last got a change that is still desired, and is nil unless that was within the watch period.
+	lastChanged *nodeops.Machine
 
 	// watchedAndDesired holds the rollouts that are within their watch period, and that the user has not edited since.
 	watchedAndDesired map[string]bool
@@ -109,7 +111,7 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}, recent: map[string]bool{}}
 	w.ManifestsSince = map[string]time.Time{}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
-	w.Vitals.APIServers = cluster.Vitals.APIServers.Given(w.EndpointFails)
+	w.Vitals.APIServers = cluster.Vitals.APIServers.GivenEndpointFails(w.EndpointFails)
 	w.Offline = cluster.Vitals.NoResponse && cluster.SoleControlPlane() == nil
 	w.Insisted = insisted(&cluster)
 
@@ -144,8 +146,8 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 // insisted reports whether the user insists on the desired configs.
 func insisted(c *nodeops.Cluster) bool { return c.Insist != "" && c.Insist == c.Revision }
 
-// onTrial reports whether the Machine has a config change that the user has not edited or removed since.
-func onTrial(m *nodeops.Machine) bool {
+// hasCurrentChange reports whether the Machine has a config change that the user has not edited or removed since.
+func hasCurrentChange(m *nodeops.Machine) bool {
 	trial := &m.State.History.Trial
 
 	return trial.Rollout != "" && !m.Deleting && !m.Assessment.Supersedes(nodeops.KindConfig, trial.Goal)
@@ -156,34 +158,35 @@ func stillChanging(m *nodeops.Machine) bool {
 	return m.State.History.Trial.Includes(&m.State.Record.Work)
 }
 
-// index adds a Machine's last config change to the watcher's tables: the rollouts that have failed, the rollouts that
-// other nodes with the same change will join, and the rollouts that are watched.
+// index records what a Machine's last config change means for the cluster: whether its rollout has failed, whether
+// other nodes with the same change join that rollout, and whether it is still watched.
 func (w *watcher) index(m *nodeops.Machine) {
 	trial := &m.State.History.Trial
 
 	w.indexFailure(m)
 
-	if !onTrial(m) {
+	if !hasCurrentChange(m) {
 		return
 	}
 
 	age := w.Now.Sub(trial.Time)
 
-	// An unreachable node cannot tell whether its change is still desired.
+	// An unreachable node has no goal, so its change does not count as desired.
 	recentAndDesired := age < RolloutGap && m.Assessment.Goals[nodeops.KindConfig] == trial.Goal
 
-	if recentAndDesired && trial.Reversible() && !trial.Carried {
+	if recentAndDesired && trial.Reversible() && !trial.HasLaterGoal { // index by both keys that RolloutOf tries
 		w.rollouts[string(trial.Change.Revision)] = trial.Rollout
 		w.rollouts[trial.Change.Paths] = trial.Rollout
 		w.ManifestsSince[trial.Rollout] = nodeops.Earliest(w.ManifestsSince[trial.Rollout], trial.Manifests.Since)
 	}
 
-	w.Repairing = w.Repairing || (trial.Repaired && recentAndDesired)
+	w.RevertHasRepaired = w.RevertHasRepaired || (trial.Repaired && recentAndDesired)
 
 	w.indexWatch(m, age)
 }
 
-// indexWatch notes the rollout of a Machine's trial while it is watched, and which Machine was changed last.
+// indexWatch records the rollout of a Machine's last change as watched if that change or an earlier one still is, and
+// tracks which Machine was changed last. age is the time since the change. A running operation extends the watch.
 func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	trial := &m.State.History.Trial
 	inProgress := stillChanging(m) && !m.State.Record.Stuck
@@ -191,14 +194,14 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	watchEnded := period == 0 || (age >= period && !inProgress)
 
 	nothingWatched := watchEnded && w.watchedEarlier(trial) == nil
-	if nothingWatched || trial.Final {
+	if nothingWatched || trial.NeverUndone {
 		return
 	}
 
 	w.watchedAndDesired[trial.Rollout] = true
 
-	if w.latest == nil || trial.Time.After(w.latest.State.History.Trial.Time) {
-		w.latest = m
+	if w.lastChanged == nil || trial.Time.After(w.lastChanged.State.History.Trial.Time) {
+		w.lastChanged = m
 	}
 }
 
@@ -218,29 +221,29 @@ func (w *watcher) indexFailure(m *nodeops.Machine) {
 		w.FailedRollouts[failure.Earlier] = true
 	}
 
-	if trial.Reverts && len(trial.Failing) == 0 {
+	if healthyBefore := len(trial.PriorSymptoms) == 0; trial.Reverts && healthyBefore {
 		w.revertFailed = trial.Time
 	}
 }
 
-// suspected reports whether a failure can still take the Machine's change back.
-func (w *watcher) suspected(m *nodeops.Machine) bool {
+// mayTakeBack reports whether a failure can still take the Machine's change back.
+func (w *watcher) mayTakeBack(m *nodeops.Machine) bool {
 	trial := &m.State.History.Trial
 
-	return onTrial(m) && trial.Reversible() && !w.FailedRollouts[trial.Rollout]
+	return hasCurrentChange(m) && trial.Reversible() && !w.FailedRollouts[trial.Rollout]
 }
 
-// evaluate blames watched changes for the new symptoms: a lasting one fails the rollout, and a younger one becomes the
-// Suspect. It also sets Watching and WatchEnds.
+// evaluate blames watched changes for the symptoms that followed them. A lasting symptom fails the rollout, and a
+// younger one only pauses it (Suspect). It also sets Watching and WatchEnds.
 func (w *watcher) evaluate() {
-	var members []*nodeops.Machine
+	var watched []*nodeops.Machine
 
 	for i := range w.Machines {
 		m := &w.Machines[i]
 		trial := &m.State.History.Trial
 
-		onlyEarlierIsWatched := onTrial(m) && trial.TakenBack && w.watchedEarlier(trial) != nil
-		if !w.suspected(m) && !onlyEarlierIsWatched {
+		onlyEarlierIsWatched := hasCurrentChange(m) && trial.TakenBack && w.watchedEarlier(trial) != nil
+		if !w.mayTakeBack(m) && !onlyEarlierIsWatched {
 			continue
 		}
 
@@ -253,22 +256,22 @@ func (w *watcher) evaluate() {
 		}
 
 		if w.isWatched(trial) {
-			members = append(members, m)
+			watched = append(watched, m)
 		}
 	}
 
-	w.Watching = len(members) > 0
+	w.Watching = len(watched) > 0
 
 	for _, key := range w.Symptoms.oldestFirst() {
 		symptom := w.Symptoms[key]
-		if !symptom.New {
+		if !symptom.SinceChange {
 			continue
 		}
 
-		switch blamed := machineToBlame(key, members); {
+		switch blamed := machineToBlame(key, watched); {
 		case blamed == nil: // no watched change explains it
 		case symptom.Lasting:
-			w.blame(blamed, key, members)
+			w.blame(blamed, key, watched)
 		case w.Suspect == "":
 			w.Suspect = symptom.Problem
 		}
@@ -286,7 +289,7 @@ func lostInReboot(m *nodeops.Machine) bool {
 	return stillChanging(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
 }
 
-// machineToBlame returns the member that was changed last among those whose change can have caused a symptom, or nil.
+// machineToBlame returns the Machine that was changed last among those whose change can have caused a symptom, or nil.
 func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
 	var blamed *nodeops.Machine
 
@@ -326,10 +329,10 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	_, earlierFailed := w.FailedEarlier(trial)
 
 	return Orders{
-		TakeBack:      onTrial(m) && (w.TakesBack(trial) || earlierFailed),
-		ToInvestigate: w.toInvestigate[m.Name],
-		Urgent:        (m.Assessment.Work.GoesBack() && w.urgent(m)) || w.needsUrgentRepair(m),
-		Failing:       failing,
+		TakeBack:       hasCurrentChange(m) && (w.TakesBack(trial) || earlierFailed),
+		ToInvestigate:  w.toInvestigate[m.Name],
+		Urgent:         (m.Assessment.Work.GoesBack() && w.urgent(m)) || w.needsUrgentRepair(m),
+		NodeHasSymptom: failing,
 	}
 }
 
@@ -346,10 +349,10 @@ func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 
 // urgent reports whether a Machine's pending revert or take-back skips the usual preconditions, which an unhealthy
 // cluster may never meet. Work with a reboot does so only if that node, its API server or its etcd member fails. Work
-// without one also does for a cluster-wide symptom, or if the config that it removes is known to be harmful.
+// without one also does so for a symptom of the whole cluster, or if the config that it removes is known to be harmful.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
-	knownHarmful := work.TakesBack() || w.Repairing
+	knownHarmful := work.TakesBack() || w.RevertHasRepaired
 
 	justifiesUrgency := func(key SymptomKey) bool { return w.justifiesUrgency(w.Symptoms[key], knownHarmful) }
 	nodeFails := justifiesUrgency(SymptomKey{symptomNode, m.Name})
@@ -376,22 +379,22 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 }
 
 // justifiesUrgency reports whether a symptom lets a revert or a take-back skip the preconditions. The symptom must have
-// lasted. Unless the config to remove is known to be harmful, the revert itself may have caused the symptom on a node
-// that got it earlier. So a symptom that began during a watched change, or after a failed revert, does not count.
+// lasted. The revert itself may also be its cause, on a node that got it earlier. So unless the config to remove is
+// known to be harmful, a symptom that began during a watched change, or after a failed revert, does not count.
 func (w *watcher) justifiesUrgency(symptom Symptom, knownHarmful bool) bool {
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
-	mayStemFromRevert := symptom.New || afterFailedRevert
+	mayStemFromRevert := symptom.SinceChange || afterFailedRevert
 
 	return symptom.Lasting && (knownHarmful || !mayStemFromRevert)
 }
 
-// apiServerFlaps reports whether the node's API server is down again after the work was postponed. An API server that
-// keeps crashing never fails long enough for a lasting symptom, nor serves long enough for ordinary work to start.
+// apiServerFlaps reports whether the node's API server is down again after its revert was postponed. One that keeps
+// crashing never fails long enough to count as a symptom, nor serves long enough for ordinary work to start.
 func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	postponed := !m.PostponedUntil().IsZero()
 	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.ServedBy(m.Name)
 
-	return apiServerDown && postponed && w.revertFailed.IsZero()
+	return apiServerDown && postponed && w.revertFailed.IsZero() // after a failed revert, another may be just as harmful
 }
 
 // TakesBack reports whether a node must revert its last change: its rollout has failed, or the node is testing whether
@@ -402,17 +405,17 @@ func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
 	return trial.Reversible() && (v.FailedRollouts[trial.Rollout] || investigated)
 }
 
-// IsFinal reports whether work removes a config that is known to be harmful, so that nothing may stop or reverse the work.
-func (v Verdict) IsFinal(work *nodeops.Work) bool {
-	return work.TakesBack() || (work.Reverts() && v.Repairing)
+// NeverUndoes reports whether work removes a config that is known to be harmful, so that nothing may stop or reverse the work.
+func (v Verdict) NeverUndoes(work *nodeops.Work) bool {
+	return work.TakesBack() || (work.Reverts() && v.RevertHasRepaired)
 }
 
 // RunsCanary reports whether the first node of a pool runs the canary pod for some work: an upgrade, or a config change
 // that can harm pods and could still be taken back. An empty settings.Image means that the pod is disabled.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
-	final := work.Urgent() || v.IsFinal(work) || v.Insisted
-	harmless := work.Contained || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage
-	riskyChange := work.Kind == nodeops.KindConfig && !final && !harmless
+	neverUndone := work.Urgent() || v.NeverUndoes(work) || v.Insisted
+	harmless := work.LowRisk || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage
+	riskyChange := work.Kind == nodeops.KindConfig && !neverUndone && !harmless
 
 	return settings.Image != "" && (work.Kind == nodeops.KindUpgrade || riskyChange)
 }
@@ -428,6 +431,6 @@ type Orders struct {
 	// Urgent is true if the work goes back or repairs, and the node or cluster is too unhealthy for the usual steps.
 	Urgent bool
 
-	// Failing is true if the Machine has a symptom.
-	Failing bool
+	// NodeHasSymptom is true if the Machine has a symptom.
+	NodeHasSymptom bool
 }

@@ -71,7 +71,7 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 			c.Machines[w1].State.Record = nodeops.Record{ID: "id", Step: step, Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}}
 		}
 	}
-	contained := onEveryTrial(func(t *nodeops.Trial) { t.Contained = true })
+	contained := onEveryTrial(func(t *nodeops.Trial) { t.LowRisk = true })
 	interruptible := onEveryTrial(func(t *nodeops.Trial) { t.Interruptible = true })
 	stuck := func(c *nodeops.Cluster) { c.Machines[w1].State.Record.Stuck = true }
 	responds := func(c *nodeops.Cluster) { c.Machines[w1].Assessment.Current.Version = "v1.14.1" }
@@ -93,7 +93,7 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 		"an ordinary node":                    {want: result{blamed: "w1"}},
 		"a contained change":                  {edits: []edit{contained}, want: result{}},
 		"contained, but the user watches all": {edits: []edit{contained, func(c *nodeops.Cluster) { c.Timing.WatchAll = true }}, want: result{blamed: "w1"}},
-		"contained on only that node":         {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.Contained = true }}, want: result{}},
+		"contained on only that node":         {edits: []edit{func(c *nodeops.Cluster) { c.Machines[w1].State.History.Trial.LowRisk = true }}, want: result{}},
 		"a reclaimed node":                    {edits: []edit{interruptible}, want: result{}},
 		"the only changed node":               {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
 		"reclaimed in its reboot":             {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},

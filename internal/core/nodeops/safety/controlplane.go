@@ -12,7 +12,8 @@ import (
 )
 
 // checkEtcd blocks work that may stop the node's etcd member, unless etcd keeps its quorum without that member. Work
-// without a reboot also passes if the member is spare. The only member reboots only if the user allows downtime.
+// without a reboot also passes if losing the member would cost nothing. The only member reboots only with
+// allowDowntime.
 func (d Disruption) checkEtcd() nodeops.Blocker {
 	switch verdict := d.Etcd.MayReboot(d.Machine); {
 	case verdict.OK, !d.Work.Reboots() && d.spareMember():
@@ -24,7 +25,7 @@ func (d Disruption) checkEtcd() nodeops.Blocker {
 	}
 }
 
-// checkEtcdUnlessSpare blocks only a reboot, and only of a member that etcd depends on.
+// checkEtcdUnlessSpare is checkEtcd for urgent work: it blocks only a reboot, and only if the cluster needs the member.
 func (d Disruption) checkEtcdUnlessSpare() nodeops.Blocker {
 	if !d.Work.Reboots() || d.spareMember() {
 		return nodeops.Blocker{}
@@ -46,8 +47,8 @@ func (d Disruption) spareMember() bool {
 	return !healthy && d.Etcd.HasQuorum().OK
 }
 
-// checkAPIServers blocks the restart of a serving API server until all other control-plane nodes are healthy. A node
-// that is itself not ready only needs one other API server to serve.
+// checkAPIServers blocks the restart of a serving API server until all other control-plane nodes are healthy. If the
+// node itself is not ready, the work may be its repair, so one other serving API server suffices.
 func (d Disruption) checkAPIServers() nodeops.Blocker {
 	serves := d.APIServers.Serves
 	own, others := d.APIServers.Split(d.Machine)

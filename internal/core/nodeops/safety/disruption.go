@@ -32,7 +32,7 @@ type Disruption struct {
 	EndpointDown bool
 }
 
-// Needs returns the facts that Check needs for some work. One can occur twice.
+// Needs returns the facts that Check needs for work on a control-plane node or a worker. It may list a fact twice.
 func Needs(controlPlane bool, work *nodeops.Work) (facts []Fact) {
 	for _, rule := range Rules {
 		if rule.checkFor(controlPlane, work, work.Urgent()) != nil {
@@ -64,20 +64,21 @@ func (d Disruption) Check() nodeops.Blocker {
 	return d.firstBlocker(Rules, d.Work.Urgent())
 }
 
-// CheckRepair decides whether a node that is drained and stuck may reboot again. It needs only FactControlPlane: the
-// other rules have let the node go out of service, and their facts may be unreadable until it is back.
+// CheckRepair decides whether a drained node that is stuck after its boot may reboot again. It applies only the urgent
+// rules for the control plane: the node is already out of service, and other facts may be unreadable until it is back.
 func (d Disruption) CheckRepair() nodeops.Blocker {
 	return d.firstBlocker(slices.DeleteFunc(slices.Clone(Rules), func(r Rule) bool { return r.Fact != FactControlPlane }), true)
 }
 
-// CheckEtcd is the rule that protects quorum. It alone decides whether a drained node is rolled back.
+// CheckEtcd applies only the rule that protects etcd's quorum, which is all that the rollback of a drained node needs.
 func (d Disruption) CheckEtcd() nodeops.Blocker {
 	return d.firstBlocker([]Rule{{Fact: FactControlPlane, applies: mayStopEtcd, check: Disruption.checkEtcd}}, false)
 }
 
+// firstBlocker returns the result of the first rule that blocks the work. A rule whose fact was not read blocks too.
 func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
 	if urgent {
-		d.APIServers = d.APIServers.Given(d.EndpointDown)
+		d.APIServers = d.APIServers.GivenEndpointFails(d.EndpointDown)
 	}
 
 	for _, rule := range rules {
@@ -85,12 +86,12 @@ func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
 		reading := d.Readings[rule.Fact]
 
 		switch {
-		case check == nil, reading.State == Off:
+		case check == nil, reading.State == Off: // the rule does not apply
 		case reading.State == Read:
 			if blocker := check(d); blocker.Blocks() {
 				return blocker
 			}
-		case urgent && reading.Problem != "" && d.restoresAPI(): // the work may be what makes the fact readable
+		case urgent && reading.Problem != "" && d.restoresAPI(): // the read failed, and this work may repair the API server that it needs
 		default:
 			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "%s", cmp.Or(reading.Problem, "Ichor has not read "+string(rule.Fact)))
 		}
@@ -99,7 +100,8 @@ func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// restoresAPI reports whether the node is part of the control plane, and its API server is down.
+// restoresAPI reports whether the work may bring an API server back: it is on a control-plane node whose server is
+// down.
 func (d Disruption) restoresAPI() bool { return d.ControlPlane && !d.APIServers.ServedBy(d.Machine) }
 
 // downtime blocks a reboot that causes an outage, unless the user allows downtime.

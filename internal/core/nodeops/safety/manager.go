@@ -14,11 +14,13 @@ type Manager struct {
 	SingleNode bool
 }
 
-// SoleHost reports whether no other node than the disrupted one can run the manager.
-func (d Disruption) SoleHost() bool { return d.Manager.Pinned && d.Manager.Node == d.Request.Node }
+// IsManagersOnlyHost reports whether no other node than the disrupted one can run the manager.
+func (d Disruption) IsManagersOnlyHost() bool {
+	return d.Manager.Pinned && d.Manager.Node == d.Request.Node
+}
 
 func (d Disruption) checkManager() nodeops.Blocker {
-	if d.SoleHost() {
+	if d.IsManagersOnlyHost() {
 		return d.downtime("no other node can run Ichor's manager")
 	}
 

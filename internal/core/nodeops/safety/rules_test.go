@@ -43,10 +43,10 @@ func TestEachRuleBlocksTheRebootThatItMust(t *testing.T) {
 		"the manager can move":      {machine: "w1", given: func(d *safety.Disruption) { d.Manager = safety.Manager{Node: "w1"} }},
 		"the manager is elsewhere":  {machine: "w1", given: func(d *safety.Disruption) { d.Manager = safety.Manager{Node: "w2", Pinned: true} }},
 		"another worker is down":    {machine: "w1", given: func(d *safety.Disruption) { d.Workers.Add("", "w2", true) }, reason: controlplanev1.NodesUnavailableReason},
-		"its own lease entry":       {machine: "w1", given: func(d *safety.Disruption) { d.Workers.Hold("", "w1", false) }},
+		"its own lease entry":       {machine: "w1", given: func(d *safety.Disruption) { d.Workers.AddLeased("", "w1", false) }},
 		"two workers may be down": {machine: "w1", given: func(d *safety.Disruption) {
 			d.Budget.Limit = new(intstr.FromInt32(2))
-			d.Workers.Hold("", "w1", false)
+			d.Workers.AddLeased("", "w1", false)
 			d.Workers.Add("", "w2", true)
 		}},
 		"another system blocks, and Longhorn is off": {machine: "w1", given: func(d *safety.Disruption) {

@@ -23,7 +23,7 @@ func (d Disruption) checkLonghorn() nodeops.Blocker {
 		return nodeops.Queued("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
 	}
 
-	// The check of a reboot may let a last replica go offline, because it expects that back.
+	// A reboot may take a volume's last replica offline for a while, but an erasure loses it, so it has its own check.
 	if len(d.Work.Erases) > 0 {
 		if verdict := d.Longhorn.Erase(d.Request); !verdict.OK() {
 			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
@@ -50,8 +50,8 @@ func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
 	}
 }
 
-// checkLastReplicas blocks a reboot that would take a volume's last replica down. An unreadable Longhorn does not block
-// a control-plane node whose API server is down, because the reboot may be what makes it readable.
+// checkLastReplicas is the rule for urgent work: it blocks a reboot that would take a volume's last replica down. If
+// Longhorn cannot be read, it still lets a node whose API server is down reboot, because that may make it readable.
 func (d Disruption) checkLastReplicas() nodeops.Blocker {
 	if !d.Longhorn.Installed() && d.restoresAPI() {
 		return nodeops.Blocker{}

@@ -26,8 +26,8 @@ type usage struct {
 	leased, unavailable []string
 }
 
-// Add counts a worker toward the size of its pool. For a worker with a lease entry, pass false for unavailable and call
-// Hold too, so that it is not counted as disrupted twice.
+// Add counts a worker in its pool and in the cluster. For a worker that AddLeased counts, pass false for unavailable,
+// so that it does not count as disrupted twice.
 func (w *Workers) Add(pool, machine string, unavailable bool) {
 	w.update(pool, func(u *usage) {
 		u.workers++
@@ -38,8 +38,8 @@ func (w *Workers) Add(pool, machine string, unavailable bool) {
 	})
 }
 
-// Hold counts the lease entry of a worker.
-func (w *Workers) Hold(pool, machine string, stuck bool) {
+// AddLeased counts the lease entry of a worker.
+func (w *Workers) AddLeased(pool, machine string, stuck bool) {
 	w.update(pool, func(u *usage) {
 		u.leased = append(u.leased, machine)
 
@@ -49,8 +49,8 @@ func (w *Workers) Hold(pool, machine string, stuck bool) {
 	})
 }
 
-// HeldIn reports whether a worker of a pool has a lease entry.
-func (w *Workers) HeldIn(pool string) bool { return len(w.pools[pool].leased) > 0 }
+// HasLeasedIn reports whether a worker of a pool has a lease entry.
+func (w *Workers) HasLeasedIn(pool string) bool { return len(w.pools[pool].leased) > 0 }
 
 func (w *Workers) update(pool string, change func(*usage)) {
 	if w.pools == nil {
@@ -93,10 +93,10 @@ func (w *Workers) Admit(machine string, work *nodeops.Work, budget Budget) nodeo
 }
 
 // admit checks one maxUnavailable limit, of the cluster or of a pool. Other workers count against it if they have a
-// lease entry or are unavailable. The unavailable ones are ignored if this worker is unavailable itself. Work that
-// removes a harmful config also ignores them, and the stuck ones, because that config may be why they fail.
+// lease entry or are unavailable. The unavailable ones do not block a worker that is unavailable itself. Work that
+// removes a harmful config ignores both unavailable and stuck workers, because that config may be why they fail.
 func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
-	const named = 5
+	const maxNamed = 5
 
 	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
 	limit = max(limit, 1)
@@ -116,7 +116,7 @@ func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUn
 	case !unavailable && others+len(u.unavailable) >= limit:
 		return nodeops.Blocked(controlplanev1.NodesUnavailableReason,
 			"maxUnavailableWorkers is %d, with %d already unavailable (%s); repair those Machines, or raise the limit",
-			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), named)]))
+			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), maxNamed)]))
 	default:
 		return nodeops.Blocker{}
 	}

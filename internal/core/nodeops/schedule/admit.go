@@ -81,6 +81,7 @@ func AdmitAndQueue(input Input) ([]Admission, *Queue) {
 	return admissions, queue
 }
 
+// admit grants a lease entry to a Machine with pending work, unless a precondition blocks it.
 func (s *scheduler) admit(m queued) Admission {
 	if m.Leased || m.Deleting || !m.Work().Pending() {
 		return Admission{Machine: m.Machine}
@@ -90,7 +91,7 @@ func (s *scheduler) admit(m queued) Admission {
 		return Admission{Machine: m.Machine, Blocker: blocker}
 	}
 
-	s.hold(m)
+	s.recordLease(m)
 
 	return Admission{Machine: m.Machine, Granted: true}
 }
@@ -163,8 +164,8 @@ type scheduler struct {
 	// furthestBehind is the control-plane Machine that needs the earliest Kubernetes component.
 	furthestBehind *nodeops.Machine
 
-	// sole is the only control-plane Machine, or nil.
-	sole *nodeops.Machine
+	// soleControlPlane is the only control-plane Machine, or nil.
+	soleControlPlane *nodeops.Machine
 
 	// Names of Machines that block others.
 	leasedControlPlane, controlPlaneDown, leasedForConfig string
@@ -178,29 +179,30 @@ type scheduler struct {
 	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
 	controlPlaneRestarting, controlPlaneReverting string
 
-	// light holds the workers that occupy one of the MaxLightOperations slots, which are for work that interrupts nothing.
-	light map[string]bool
+	// slotHolders holds the workers that occupy one of the MaxLightOperations slots, which are for work that interrupts nothing.
+	slotHolders map[string]bool
 
 	workers   safety.Workers
 	disrupted []string
 	windows   map[string]nodeops.Blocker
 }
 
+// newScheduler sorts the Machines into the order in which they go, and indexes what the preconditions look up.
 func newScheduler(input *Input) *scheduler {
 	s := &scheduler{
 		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
 		verified: map[nodeops.Signature]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
-		ahead: map[nodeops.Proof]string{}, light: map[string]bool{}, windows: map[string]nodeops.Blocker{},
+		ahead: map[nodeops.Proof]string{}, slotHolders: map[string]bool{}, windows: map[string]nodeops.Blocker{},
 	}
 
-	s.sole = s.SoleControlPlane()
+	s.soleControlPlane = s.SoleControlPlane()
 
 	for i := range s.Machines {
 		m := &s.Machines[i]
 		m.Assessment.Work.SetUrgent(s.Verdict.Orders[m.Name].Urgent)
 
-		// The Machine does not show this failure yet.
-		if m.Name == s.Verdict.BlamedMachine && s.Verdict.Failure.From != "" {
+		// A failure that this Machine inherits from a deleted one is not stored on it yet, but must already stop the rollout.
+		if m.Name == s.Verdict.BlamedMachine && s.Verdict.Failure.InheritedFrom != "" {
 			m.State.Failure = s.Verdict.Failure
 		}
 
@@ -238,12 +240,13 @@ func newScheduler(input *Input) *scheduler {
 	return s
 }
 
-// tierOf returns a Machine's rank in the rollout. Lower tiers go first. With order.canary PerPool, a worker is in
-// tierCanary until some node of its pool has been healthy with the change.
+// tierOf returns a Machine's rank in the rollout. Lower tiers go first: the control plane, the pools' canary nodes,
+// then the pools. A worker is a canary with order.canary PerPool, until some node of its pool is healthy with the
+// change.
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():
-		return tierAfterWorkers
+		return tierAfterWorkers // kubelets must get a new Kubernetes CA before the API servers
 	case m.ControlPlane:
 		return tierControlPlane
 	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[m.Proof(m.Work().Signature)]:
@@ -280,7 +283,7 @@ func (m queued) awaitsSecondAttempt() bool {
 
 // pullsAfresh reports whether the Machine will replace the images of a failed attempt, which other nodes may have too.
 func (m queued) pullsAfresh() bool {
-	return m.State.History.Repull && len(m.Work().Images) > 0
+	return m.State.History.MustPullAfresh && len(m.Work().Images) > 0
 }
 
 func trueFirst(a, b bool) int {
@@ -297,7 +300,7 @@ func trueFirst(a, b bool) int {
 // count adds a Machine to the counts of lease entries and of workers.
 func (s *scheduler) count(m queued) {
 	if m.Leased {
-		s.hold(m)
+		s.recordLease(m)
 	}
 
 	if !m.ControlPlane {
@@ -305,17 +308,17 @@ func (s *scheduler) count(m queued) {
 	}
 }
 
-// hold records that a Machine has a lease entry, or has just been granted one, in the tables and counts that the
-// preconditions of other Machines check. A worker with light work takes one of the MaxLightOperations slots, unless it
-// is its pool's canary node. Urgent work without a reboot does too. Others count against maxUnavailableWorkers.
-func (s *scheduler) hold(m queued) {
+// recordLease counts a Machine's existing or new lease entry, for the preconditions of the other Machines. Light work
+// on a worker takes one of the MaxLightOperations slots, unless the worker is its pool's canary node, and so does
+// urgent work without a reboot. All other work on workers counts against maxUnavailableWorkers.
+func (s *scheduler) recordLease(m queued) {
 	work := m.Work()
 
 	if m.Deleting || work.Reboots() {
 		s.disrupted = append(s.disrupted, m.NodeName)
 	}
 
-	if !m.Deleting && !m.State.Record.Stuck {
+	if !m.Deleting && !m.State.Record.Stuck { // other nodes with the same change may wait for this one
 		s.ahead[m.Proof(work.Signature)] = m.Name
 
 		if work.Kind == nodeops.KindConfig {
@@ -332,34 +335,34 @@ func (s *scheduler) hold(m queued) {
 
 	switch {
 	case m.ControlPlane:
-		s.holdControlPlane(m)
+		s.recordControlPlaneLease(m)
 	case light && !m.Deleting:
-		s.light[m.Name] = true
+		s.slotHolders[m.Name] = true
 	default:
-		s.workers.Hold(m.Settings.Pool, m.Name, m.State.Record.Stuck)
+		s.workers.AddLeased(m.Settings.Pool, m.Name, m.State.Record.Stuck)
 	}
 }
 
-// holdControlPlane counts the lease entry of a control-plane Machine. The node also counts as restarting, which holds
-// up urgent work, unless it merely waits for the rest of the cluster or its work interrupts nothing.
-func (s *scheduler) holdControlPlane(m queued) {
+// recordControlPlaneLease counts the lease entry of a control-plane Machine. It also marks the node as restarting,
+// which delays urgent work on the others, unless its work interrupts nothing or it now only waits for the cluster.
+func (s *scheduler) recordControlPlaneLease(m queued) {
 	s.leasedControlPlane = m.Name
 
 	record := &m.State.Record
-	recovered := record.Step == nodeops.StepRecover && s.Now.Sub(record.Since) > s.Timing.RecoveryTime(record.Work)
+	hadTimeToRecover := record.Step == nodeops.StepRecover && s.Now.Sub(record.Since) > s.Timing.RecoveryTime(record.Work)
 	pastOwnChecks := m.State.Running() && !m.Busy()
 	deletionNeedsEndpoint := m.Deleting && s.Verdict.EndpointDown != ""
-	waitsForCluster := pastOwnChecks || recovered || deletionNeedsEndpoint
+	waitsForCluster := pastOwnChecks || hadTimeToRecover || deletionNeedsEndpoint
 
 	if !waitsForCluster && (m.Deleting || !m.Work().Light()) {
 		s.controlPlaneRestarting = m.Name
 	}
 }
 
-// indexOrder notes whom later Machines must wait for: the first Machine of each class of work, and a Machine that is
-// about to retry a change that no node of its pool has passed yet.
+// indexOrder records whom other Machines must wait for: the Machine of the lowest tier for each class of work, and a
+// Machine that is about to retry a config change that no node of its pool has passed yet.
 func (s *scheduler) indexOrder(m queued) {
-	enter := func(c class) {
+	competeForFirst := func(c class) {
 		if first, ok := s.first[c]; !ok || m.tier < first.tier {
 			s.first[c] = m
 		}
@@ -367,9 +370,9 @@ func (s *scheduler) indexOrder(m queued) {
 
 	work := m.Work()
 
-	active := work.Pending() && !m.Settings.Hold.Blocks()
+	active := work.Pending() && !m.Settings.Prohibition.Blocks()
 	if active {
-		enter(class{work.Kind, work.Reboots()})
+		competeForFirst(class{work.Kind, work.Reboots()})
 	}
 
 	awaitsRetry := active && work.Kind == nodeops.KindConfig && s.Now.Before(m.postponedUntil)
@@ -379,11 +382,12 @@ func (s *scheduler) indexOrder(m queued) {
 
 	// Workers must not overtake the control plane, so an outdated control-plane node counts even if it is locked.
 	if m.Assessment.Outdated() && (active || m.ControlPlane) {
-		enter(class{nodeops.KindUpgrade, true})
+		competeForFirst(class{nodeops.KindUpgrade, true})
 	}
 }
 
-// indexBlockers notes how a Machine blocks others: by a failure, a postponement, or the state of its control-plane node.
+// indexBlockers records how a Machine blocks others: with a failure or a postponed reboot, or on the control plane, by
+// needing an urgent revert, being down, or being furthest behind in a Kubernetes upgrade.
 func (s *scheduler) indexBlockers(m queued) {
 	if m.State.Record.Stuck {
 		s.stop(m, m.State.Record.Work.Kind)
@@ -401,11 +405,11 @@ func (s *scheduler) indexBlockers(m queued) {
 		return
 	}
 
-	if m.Work().Urgent() && !m.Settings.Hold.Blocks() {
+	if m.Work().Urgent() && !m.Settings.Prohibition.Blocks() {
 		s.controlPlaneReverting = m.Name
 	}
 
-	if m.Unavailable || m.Assessment.Current.Version == "" {
+	if unreachable := m.Assessment.Current.Version == ""; unreachable || m.Unavailable {
 		s.controlPlaneDown = m.Name
 	}
 
@@ -415,7 +419,7 @@ func (s *scheduler) indexBlockers(m queued) {
 }
 
 // stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops
-// reverts, unless its node is unreachable: that failure cannot clear, and the other nodes still need the revert.
+// reverts, unless it has cut its node off: that node can never clear its failure, and the others still need the revert.
 func (s *scheduler) stop(m queued, kind nodeops.Kind) {
 	s.stopped[kind] = m.Machine
 

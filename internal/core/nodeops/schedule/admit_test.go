@@ -54,19 +54,19 @@ func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 			f.maxUnavailable("4")
 			f.Each("a", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 })
 		}, granted: []string{"b1", "b2"}},
-		"locked worker is skipped":             {given: func(f *fleet) { f.Get("a1").Settings.Hold = blocked }, granted: []string{"a2"}},
-		"a locked control plane holds workers": {given: func(f *fleet) { f.needs("cp1", upgrade); f.Get("cp1").Settings.Hold = blocked }, granted: nil, message: blockerMessage},
+		"locked worker is skipped":             {given: func(f *fleet) { f.Get("a1").Settings.Prohibition = blocked }, granted: []string{"a2"}},
+		"a locked control plane holds workers": {given: func(f *fleet) { f.needs("cp1", upgrade); f.Get("cp1").Settings.Prohibition = blocked }, granted: nil, message: blockerMessage},
 		"a deleted Machine gets no operation":  {given: func(f *fleet) { f.Get("a1").Deleting = true }, granted: []string{"a2"}},
 		"a locked pool delays no later one": {given: func(f *fleet) {
 			workersNeed(reboot)(f)
-			f.Each("a", func(m *nodeops.Machine) { m.Settings.Hold = blocked })
+			f.Each("a", func(m *nodeops.Machine) { m.Settings.Prohibition = blocked })
 			f.Each("b", func(m *nodeops.Machine) { m.Settings.PoolRank = 1 })
 		}, granted: []string{"b1"}},
 		"kubelets wait for a locked API server": {given: func(f *fleet) {
 			f.needs(everyMachine, nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"})
 			f.Each(everyMachine, func(m *nodeops.Machine) { m.Assessment.Component = configchange.Kubelet })
 			f.Get("cp2").Assessment.Component = configchange.APIServer
-			f.Get("cp2").Settings.Hold = blocked
+			f.Get("cp2").Settings.Prohibition = blocked
 		}, granted: nil, message: blockerMessage},
 	}.check(t, workersNeed(upgrade))
 }
@@ -186,10 +186,10 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 		rebooting, next, awaited string
 	}{
 		"nothing held":                     {next: ""},
-		"b waits for the deletion of a":    {b: schedule.Deletion{Held: true, Leased: true}, next: "b", awaited: "a"},
-		"a waits for a reboot":             {a: schedule.Deletion{Held: true}, b: schedule.Deletion{Held: true}, rebooting: "c", next: "a", awaited: "c"},
-		"a dead Machine waits for nothing": {b: schedule.Deletion{Held: true, Dead: true}, rebooting: "c", next: "b"},
-		"b has the lease that a needs":     {a: schedule.Deletion{NeedsLease: true}, b: schedule.Deletion{Held: true, Leased: true}, next: "b"},
+		"b waits for the deletion of a":    {b: schedule.Deletion{HasGatesHook: true, Leased: true}, next: "b", awaited: "a"},
+		"a waits for a reboot":             {a: schedule.Deletion{HasGatesHook: true}, b: schedule.Deletion{HasGatesHook: true}, rebooting: "c", next: "a", awaited: "c"},
+		"a dead Machine waits for nothing": {b: schedule.Deletion{HasGatesHook: true, NodeNotReady: true}, rebooting: "c", next: "b"},
+		"b has the lease that a needs":     {a: schedule.Deletion{NeedsLease: true}, b: schedule.Deletion{HasGatesHook: true, Leased: true}, next: "b"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.a.Machine = "a"

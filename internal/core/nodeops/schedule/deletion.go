@@ -12,14 +12,14 @@ import (
 type Deletion struct {
 	Machine string
 
-	// Held is true while it has the gates' deletion hook, and Leased if it has a lease entry.
-	Held, Leased bool
+	// HasGatesHook is true while it has the gates' deletion hook, and Leased if it has a lease entry.
+	HasGatesHook, Leased bool
 
 	// NeedsLease is true if its deletion waits for a lease entry, because it has an etcd member or storage hooks.
 	NeedsLease bool
 
-	// Dead is true if its Node is not ready.
-	Dead bool
+	// NodeNotReady is true if its Node is not ready.
+	NodeNotReady bool
 }
 
 // NextDeletion returns the deleted Machine whose gates hook is to be removed next, once the gates are open. awaited is
@@ -28,22 +28,22 @@ type Deletion struct {
 // may be waiting for its removal.
 func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string) {
 	deletions = slices.SortedFunc(slices.Values(deletions), func(a, b Deletion) int {
-		return cmp.Or(trueFirst(a.Held, b.Held), trueFirst(a.Dead, b.Dead), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))
+		return cmp.Or(trueFirst(a.HasGatesHook, b.HasGatesHook), trueFirst(a.NodeNotReady, b.NodeNotReady), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))
 	})
 
-	if len(deletions) == 0 || !deletions[0].Held {
+	if len(deletions) == 0 || !deletions[0].HasGatesHook {
 		return "", ""
 	}
 
 	first := deletions[0]
-	if first.Dead {
+	if first.NodeNotReady {
 		return first.Machine, ""
 	}
 
 	// A deletion whose hook is already removed must finish first, unless it needs the lease that first has: the two
 	// would then wait for each other.
 	for _, other := range deletions {
-		if waitsForFirst := first.Leased && other.NeedsLease && !other.Leased; !other.Held && !waitsForFirst {
+		if waitsForFirst := first.Leased && other.NeedsLease && !other.Leased; !other.HasGatesHook && !waitsForFirst {
 			return first.Machine, other.Machine
 		}
 	}

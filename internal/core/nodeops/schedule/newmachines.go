@@ -11,15 +11,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// newMachineWarnings reports that the replacement of a failed Machine gets the change that has failed. A stopped
-// rollout holds only running nodes.
+// newMachineWarnings warns that the replacement of a deleted Machine gets the very change that failed on it, because a
+// stopped rollout protects only existing nodes.
 func newMachineWarnings(c *Input) (warnings []string) {
 	for name, change := range c.FailedChanges {
-		if !change.Departed || (change.HandedOver && !change.HeldIn(c.Machines)) {
+		retriedOrEdited := change.HandedOver && !change.RecordedOnAny(c.Machines)
+		if !change.MachineDeleted || retriedOrEdited {
 			continue
 		}
 
-		failedOn := cmp.Or(change.Failure.From, name)
+		failedOn := cmp.Or(change.Failure.InheritedFrom, name)
 		remedy := "if the change was not the cause, run " + prose.Command("retry")
 
 		if change.Failure.Kind == nodeops.KindUpgrade {

@@ -94,16 +94,16 @@ type Row struct {
 	Recovery string `json:"recovery,omitempty"`
 }
 
-// NewPlan reports the admissions of a cluster.
+// NewPlan returns a plan with one row for each Machine. Its reason and message are those of the most urgent row.
 func NewPlan(admissions []Admission) Plan {
 	plan := Plan{Nodes: make([]Row, 0, len(admissions))}
 
 	var oldest version.Talos
 
 	for _, admission := range admissions {
-		// A deleted Machine keeps the row of its operation while it waits for its second hook.
+		// A deleted Machine shows its deletion, unless its operation still has to run the after-reboot hook.
 		row := rowOf(admission)
-		if m := admission.Machine; m.Deleting && !m.State.Record.Hooks.Open() {
+		if m := admission.Machine; m.Deleting && !m.State.Record.Hooks.InProgress() {
 			row = deletionRow(m)
 		}
 
@@ -144,7 +144,7 @@ func NewPlan(admissions []Admission) Plan {
 	return plan
 }
 
-// ForCluster returns a copy in which every command names the Cluster.
+// ForCluster returns a copy in which every clusterctl command that a message suggests names the Cluster.
 func (p Plan) ForCluster(namespace, cluster string) Plan {
 	complete := func(messages ...*string) {
 		for _, message := range messages {
@@ -201,7 +201,7 @@ func warningsAbout(m *nodeops.Machine) (warnings []string) {
 		warnings = append(warnings, "its next boot may start Talos "+history.InstalledUpgrade.Work.Target.Version+", although the installer failed")
 	}
 
-	if history.Replaced.NotDefault && !m.State.Running() {
+	if history.ReplacedImage.NotDefault && !m.State.Running() {
 		warnings = append(warnings, "its default boot entry is still the image that did not start. To make the running one the default, run "+reboot)
 	}
 
@@ -230,7 +230,7 @@ func rowOf(admission Admission) Row {
 		Operation: m.Work().Kind, Description: m.Work().Summary, Step: record.Step, Until: record.WaitsUntil(),
 	}
 
-	if m.State.Running() && row.Current.Version == "" {
+	if m.State.Running() && row.Current.Version == "" { // the node is down, so use the versions in the record
 		row.Current = record.Before.System
 		row.Target = cmp.Or(record.Work.Target, record.Before.System)
 	}
@@ -273,8 +273,8 @@ func (r *Row) fail(m *nodeops.Machine, recovery string) {
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
 }
 
-// deferredCleanup keeps a node from counting as up to date while it is still cordoned, because the Kubernetes API was
-// down when its operation ended. A pending config change or reboot is reported instead, as its blocker says more.
+// deferredCleanup reports a Node that is still cordoned, because the Kubernetes API was down when its operation ended.
+// It returns the zero value if a config change or a reboot is pending, whose blocker says more.
 func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	repairPending := m.Work().Pending() && m.Work().Kind != nodeops.KindUpgrade
 	if m.State.History.DeferredCleanup == nil || repairPending {
@@ -289,7 +289,7 @@ func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	return nodeops.Blocker{Reason: controlplanev1.EndpointDownReason, Message: message}
 }
 
-// pendingSync keeps a node from counting as up to date while the cluster lacks its manifests.
+// pendingSync reports that the node's manifests are still to be applied, or the setting that forbids applying them.
 func pendingSync(m *nodeops.Machine) nodeops.Blocker {
 	sync := &m.State.History.Sync
 	if !sync.Pending() {
@@ -298,7 +298,7 @@ func pendingSync(m *nodeops.Machine) nodeops.Blocker {
 
 	message := prose.WithCause("its manifests are still to be applied", sync.Problem)
 
-	return cmp.Or(m.Settings.Hold, nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason, Message: message})
+	return cmp.Or(m.Settings.Prohibition, nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason, Message: message})
 }
 
 // Wait returns the row's message, or else what its step waits for, with the step's deadline in a time zone.
@@ -339,8 +339,8 @@ func (r Row) Sentence() string {
 	return sentence
 }
 
-// WithPath adds the upgrade path to a plan, with warnings about the releases ahead and about workers that nothing would
-// replace. While the upgrade waits, package unblock has those replaced, or warns itself.
+// WithPath adds the upgrade path to a plan, with warnings about the releases ahead, and about lost workers that Cluster
+// API does not replace during the upgrade. While the upgrade waits, package unblock takes care of those workers.
 func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgradeWaits bool) Plan {
 	p.Path = path.Route
 
@@ -392,7 +392,7 @@ func (p Plan) WithHealth(c *Input) Plan {
 	}
 
 	if len(c.Verdict.FailedRollouts) > 0 {
-		// A row has no remedy while its node recovers, or if a long cause leaves no room.
+		// Suggest a retry unless the message already does. The closing quote is ignored, since a Machine's name may follow.
 		if retry := prose.Command("retry"); !p.TakingBack && !strings.Contains(p.Message, strings.TrimSuffix(retry, "'")) {
 			p.Message += ". If you have fixed the cause elsewhere, run " + retry
 		}
@@ -442,14 +442,14 @@ func undoResult(c *Input) string {
 
 	m := &c.Machines[i]
 
-	switch retest, symptom := m.State.Failure.Retest, c.Verdict.Aftermath(m); {
+	switch retest, symptom := m.State.Failure.Retest, c.Verdict.SymptomAfterChange(m); {
 	case m.State.History.Sync.Pending():
 		return prose.WithCause("The previous config is back, but its manifests are still to be applied", m.State.History.Sync.Problem)
 	case symptom != "":
 		return "The previous config is back, but " + symptom
 	case !retest.Passed:
 		return "The previous config is back, but at the last check " + retest.Problem
-	case m.State.History.Trial.Stays != "":
+	case m.State.History.Trial.Irreversible != "":
 		return "Ichor reverted the part of the change that failed, and the node passes its checks again"
 	default:
 		return "Ichor reverted the change, and the node passes its checks again"
@@ -467,8 +467,8 @@ func takeBackProgress(c *Input) []string {
 			pending = append(pending, m.Name)
 		}
 
-		if trial := &m.State.History.Trial; len(sentences) == 0 && trial.Stays != "" && c.Verdict.FailedRollouts[trial.Rollout] {
-			sentences = append(sentences, fmt.Sprintf("Machine %s keeps these parts of the change, which cannot be reverted: %s", m.Name, trial.Stays))
+		if trial := &m.State.History.Trial; len(sentences) == 0 && trial.Irreversible != "" && c.Verdict.FailedRollouts[trial.Rollout] {
+			sentences = append(sentences, fmt.Sprintf("Machine %s keeps these parts of the change, which cannot be reverted: %s", m.Name, trial.Irreversible))
 		}
 	}
 

@@ -122,7 +122,7 @@ func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	for want, change := range map[string]func(*fleet){
 		"Ichor reverted the change, and the node passes its checks again": unchanged,
 		"Ichor reverted the part of the change that failed, and the node passes its checks again. Machine a1 keeps these parts of the change, which cannot be reverted: a volume": func(f *fleet) {
-			f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Stays = "a volume" })
+			f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Irreversible = "a volume" })
 		},
 		"The previous config is back, but at the last check DNS fails": func(f *fleet) {
 			f.Get("a1").State.Failure.Retest = nodeops.Retest{Problem: "DNS fails"}

@@ -63,13 +63,14 @@ var urgentPreconditions = []precondition{
 	(*scheduler).safe,             // The cluster must not depend on the node's API server, etcd member or replicas.
 }
 
-func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Hold }
+func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Prohibition }
 
-// urgentInTurn keeps urgent work from interrupting two control-plane nodes at once, and a worker's reboot waiting until
-// the control plane is repaired.
+// urgentInTurn orders urgent work. It interrupts one control-plane node at a time. A worker reboots only after the
+// control plane has reverted its own change and the Kubernetes API is back.
 func (s *scheduler) urgentInTurn(m queued) nodeops.Blocker {
 	work := m.Work()
-	interrupts := work.Reboots() || (!work.Light() && s.Vitals.APIServers.Given(s.Verdict.EndpointDown != "").ServedBy(m.Name))
+	servesAPI := s.Vitals.APIServers.GivenEndpointFails(s.Verdict.EndpointDown != "").ServedBy(m.Name)
+	interrupts := work.Reboots() || (!work.Light() && servesAPI)
 
 	switch {
 	case m.ControlPlane && interrupts && s.controlPlaneRestarting != "":
@@ -102,14 +103,15 @@ func holdsLease(machine string) nodeops.Blocker {
 	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
 }
 
-// notStopped blocks work while one of its kind has failed or is stuck, unless it removes a config known to be harmful.
+// notStopped blocks work while other work of its kind has failed or is stuck, unless it removes a config known to be
+// harmful.
 func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	stopped := s.stopped[m.Work().Kind]
 	if m.Work().Reverts() {
 		stopped = s.revertsStopped
 	}
 
-	if stopped != nil && !s.Verdict.IsFinal(m.Work()) {
+	if stopped != nil && !s.Verdict.NeverUndoes(m.Work()) {
 		return nodeops.Queued("the rollout is stopped at Machine %s", stopped.Name)
 	}
 
@@ -169,6 +171,7 @@ func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// inWindow blocks work outside the maintenance windows of its pool, except on a node that serves nothing anyway.
 func (s *scheduler) inWindow(m queued) nodeops.Blocker {
 	if leftBroken := m.Unavailable && m.State.Interrupted(); m.Unjoined || leftBroken {
 		return nodeops.Blocker{}
@@ -205,6 +208,7 @@ func CheckSchematics(config *bootstrapv1.TalosClusterConfig) nodeops.Blocker {
 	}
 }
 
+// etcdUpgradable blocks a control-plane upgrade while any member's etcd is too old to go to that of the target Talos.
 func (s *scheduler) etcdUpgradable(m queued) nodeops.Blocker {
 	if !m.ControlPlane || m.Work().Kind != nodeops.KindUpgrade {
 		return nodeops.Blocker{}
@@ -224,6 +228,8 @@ func (s *scheduler) etcdUpgradable(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// componentInOrder blocks the upgrade of a Kubernetes component while a control-plane node still needs an earlier
+// component, or while the version skew policy forbids it.
 func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
 	switch {
 	case m.Work().Component == "":
@@ -243,14 +249,15 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 		return nodeops.Blocker{}
 	case first.tier < m.tier:
 		return goesFirst(first.Name)
-	case m.tier == tierCanary && s.workers.HeldIn(m.Settings.Pool):
+	case m.tier == tierCanary && s.workers.HasLeasedIn(m.Settings.Pool):
 		return nodeops.Queued("another node of its pool must finish first, as the pool's canary")
 	default:
 		return nodeops.Blocker{}
 	}
 }
 
-// managerLast makes the manager's node wait for the same change in its pool, unless it needs a repair or a take-back.
+// managerLast makes the node that runs Ichor's manager wait while another node of its pool is getting the same change.
+// If the change is harmful, the manager can then still take it back. A repair or a take-back does not wait.
 func (s *scheduler) managerLast(m queued) nodeops.Blocker {
 	if ahead := s.ahead[m.Proof(m.Work().Signature)]; m.RunsManager && ahead != "" && !m.Unavailable && !m.Work().TakesBack() {
 		return nodeops.Queued("it runs Ichor's manager, so Machine %s goes first", ahead)
@@ -307,17 +314,17 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 
 // apiStaysUpForWorkers keeps the only API server from rebooting while the checks of workers' config changes need it.
 func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
-	if s.sole == nil || !s.sole.Work().Reboots() {
+	if s.soleControlPlane == nil || !s.soleControlPlane.Work().Reboots() {
 		return nodeops.Blocker{}
 	}
 
-	rebooting := s.leasedControlPlane != "" && !s.sole.State.Record.Stuck
+	rebooting := s.leasedControlPlane != "" && !s.soleControlPlane.State.Record.Stuck
 
 	switch {
 	case m.ControlPlane && s.leasedForConfig != "":
 		return goesFirst(s.leasedForConfig)
 	case rebooting && m.Work().Kind == nodeops.KindConfig:
-		return holdsLease(s.sole.Name)
+		return holdsLease(s.soleControlPlane.Name)
 	default:
 		return nodeops.Blocker{}
 	}
@@ -334,7 +341,7 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	}
 
 	if !safety.CountsAgainstBudget(m.Work()) {
-		return blockIf(len(s.light) >= MaxLightOperations, noFreeSlot)
+		return blockIf(len(s.slotHolders) >= MaxLightOperations, noFreeSlot)
 	}
 
 	return s.workers.Admit(m.Name, m.Work(), safety.Budget{
@@ -342,6 +349,7 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	})
 }
 
+// gatesOpen blocks work while a gate is closed, unless the node serves nothing or the work may be what opens the gate.
 func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	servesNothing := m.NodeDown || m.Unjoined
 	mayRepairLive := m.Unavailable && !m.Work().Reboots()
@@ -353,12 +361,12 @@ func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 // mayReopenGates reports whether work reverts a change that may have closed the gates, because they have not been open
 // since this node got the change.
 func (s *scheduler) mayReopenGates(m queued) bool {
-	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.Changed.After(s.GatesOpenAt)
+	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.ConfigChangedAt.After(s.GatesOpenAt)
 }
 
-// AwaitsOpenGates reports whether a node has had a config change since the gates were last recorded as open.
+// AwaitsOpenGates reports whether the gates have yet to be seen open after the latest config change of any node.
 func (c *Input) AwaitsOpenGates() bool {
-	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.Changed.After(c.GatesOpenAt) })
+	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.ConfigChangedAt.After(c.GatesOpenAt) })
 }
 
 func (s *scheduler) safe(m queued) nodeops.Blocker {

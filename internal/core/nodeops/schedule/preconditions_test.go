@@ -77,8 +77,8 @@ func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFleet()
 			f.needs(everyMachine, test.work)
-			f.Get("a1").State.History.Changed = now.Add(-time.Hour)
-			f.Get("b2").State.History.Changed = now
+			f.Get("a1").State.History.ConfigChangedAt = now.Add(-time.Hour)
+			f.Get("b2").State.History.ConfigChangedAt = now
 			f.GatesOpenAt = test.openAt
 			f.Checks.Gates = nodeops.Blocked("GateClosed", "Ceph is not healthy")
 
@@ -193,7 +193,7 @@ func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testin
 		"the change has started": {given: func(f *fleet) { f.runs("a1", serviceRestart) }, granted: nil},
 		"the reboot has started": {given: func(f *fleet) { f.runs("cp2", reboot) }, granted: nil},
 		"the reboot is stuck":    {given: func(f *fleet) { f.runs("cp2", reboot).Stuck = true }, granted: []string{"a1"}},
-		"the reboot is held":     {given: func(f *fleet) { f.Get("cp2").Settings.Hold = nodeops.Queued("locked") }, granted: []string{"a1"}},
+		"the reboot is held":     {given: func(f *fleet) { f.Get("cp2").Settings.Prohibition = nodeops.Queued("locked") }, granted: []string{"a1"}},
 	}.check(t, func(f *fleet) {
 		f.Machines = f.Machines[1:] // without cp1
 		f.onlyNeeds("cp2", reboot)
@@ -205,7 +205,7 @@ func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testin
 // are next seen open, provided that the cluster has any.
 func TestGatesAreRecheckedAfterAConfigChangeUntilTheyAreRecordedAsOpen(t *testing.T) {
 	f := newFleet()
-	f.Get("a1").State.History.Changed = now
+	f.Get("a1").State.History.ConfigChangedAt = now
 	check.EqualIn(t, "no gates", false, f.AwaitsOpenGates())
 
 	f.Spec.Gates = []controlplanev1.Gate{{Name: "ceph"}}

@@ -18,10 +18,10 @@ type Queue struct {
 	waits map[string]bool
 }
 
-// Update takes the new state of a Machine, and frees its slot if its work is done. It returns false for any other
-// change, after which the caller must drop the Queue and read all Machines again.
+// Update frees the slot of a Machine whose light work is done, and accepts one whose light work is still running. For
+// any other state it returns false, after which the caller must drop the Queue and read all Machines again.
 func (q *Queue) Update(m *nodeops.Machine) bool {
-	hasSlot := q.scheduler.light[m.Name]
+	hasSlot := q.scheduler.slotHolders[m.Name]
 	healthy := !m.Unavailable && m.Unhealthy == "" && !m.Assessment.Problem.Blocks()
 	troubled := m.Deleting || m.State.Failed() || m.State.Record.Stuck || m.State.History.Trial.Investigation.AwaitsComparison()
 
@@ -33,16 +33,17 @@ func (q *Queue) Update(m *nodeops.Machine) bool {
 	case m.Work().Pending():
 		return false
 	default:
-		delete(q.scheduler.light, m.Name)
+		delete(q.scheduler.slotHolders, m.Name)
 
 		return true
 	}
 }
 
 // HasFreeSlot reports whether Admit can grant anything.
-func (q *Queue) HasFreeSlot() bool { return len(q.scheduler.light) < MaxLightOperations }
+func (q *Queue) HasFreeSlot() bool { return len(q.scheduler.slotHolders) < MaxLightOperations }
 
-// Admit fills the free slots, and reports whether the Queue is still valid. Each Machine passes all preconditions again.
+// Admit gives the free slots to the next waiting Machines, each of which must pass all preconditions again. valid is
+// false if one does not, or none is left: the caller must then read all Machines again.
 func (q *Queue) Admit(now time.Time, gates nodeops.Blocker) (granted []Admission, valid bool) {
 	s := q.scheduler
 	s.Now = now

@@ -23,13 +23,13 @@ func DefaultSnapshots(directory string) controlplanev1.EtcdSnapshotSpec {
 	return controlplanev1.EtcdSnapshotSpec{Mode: controlplanev1.SnapshotBeforeUpgrade, Retention: defaultSnapshotsKept, Directory: directory}
 }
 
-// RolloutOf identifies a rollout that replaces control-plane Machines, as an upgrade for SnapshotRecord.
+// RolloutOf returns the ID under which a snapshot is recorded that precedes the replacement of control-plane Machines.
 func RolloutOf(tcp *controlplanev1.TalosControlPlane) string {
 	return "rollout to " + tcp.Spec.Version + " on " + tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name
 }
 
-// Condition returns EtcdSnapshotsCurrentCondition. The first snapshot is due when the control plane was initialized,
-// which is the zero time until then.
+// Condition returns EtcdSnapshotsCurrentCondition, which is false after a failed or an overdue snapshot. initialized is
+// when the control plane was initialized, or zero. The first scheduled snapshot is due at that time.
 func (r SnapshotRecord) Condition(cron string, initialized, now time.Time) metav1.Condition {
 	condition := metav1.Condition{Type: controlplanev1.EtcdSnapshotsCurrentCondition, Status: metav1.ConditionFalse}
 	due, scheduled := r.NextDue(cron)

@@ -28,6 +28,7 @@ func CheckWindows(windows []controlplanev1.MaintenanceWindow, now time.Time) nod
 			return nodeops.Blocked(controlplanev1.OutsideWindowReason, "maintenance window %s is invalid: %v", window.Name, err)
 		}
 
+		// The window is open if it last opened less than its duration ago, so search from that time.
 		switch opens := schedule.Next(now.In(zone).Add(-time.Duration(window.DurationMinutes) * time.Minute)); {
 		case opens.IsZero(): // it never opens
 		case !opens.After(now):

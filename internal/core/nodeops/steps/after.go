@@ -25,10 +25,9 @@ type Result struct {
 	RevertedObjects nodeops.RevertedObjects
 }
 
-// After returns the state to store once the executor has performed d.Action. o.State is the state that is stored on the
-// Machine now, and d.State is the state that Next proposed with the action. They differ unless the executor stored
-// d.State before the call, as it does for an action that must not be repeated. If the result is Expired, o.State must
-// be the state from before that.
+// After returns the state to store once the executor has performed d.Action. d.State is the state that Next proposed,
+// and o.State is the one on the Machine now. They are equal only for an action that must not be repeated, for which the
+// executor stores d.State before the call. If the result is Expired, o.State must be the state from before that.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests
@@ -53,15 +52,16 @@ func afterExpiry(o *Operation, problem string) nodeops.State {
 		return overdue.State
 	}
 
-	return waiting.State // the rollback that is due is decided again
+	return waiting.State // the deadline calls for a rollback, which needs a new decision
 }
 
-// afterFailure handles the failures that a specific action treats in its own way, and leaves all others to retryUntilDeadline.
+// afterFailure returns the state after a failed action. Unless the action has its own rule, it is retried until the
+// deadline.
 func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// MoveVIP and RestartKubelet may have restarted the kubelet although the call failed, so the attempt counts toward their limits.
-	o.State.Record.Handovers = d.State.Record.Handovers
-	o.State.Record.Readmissions = d.State.Record.Readmissions
-	o.State.Record.Registrations = d.State.Record.Registrations
+	o.State.Record.VIPHandovers = d.State.Record.VIPHandovers
+	o.State.Record.RestartsForStaticPods = d.State.Record.RestartsForStaticPods
+	o.State.Record.RestartsToRegister = d.State.Record.RestartsToRegister
 
 	switch {
 	case actionIs[SyncManifests](d.Action):
@@ -76,8 +76,8 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	case actionIs[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore:
 		return skipCanary(o, result.Error)
 	case actionIs[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts():
-		// The confirmation needs a new connection, which the new config's firewall may block although the probes pass. A
-		// revert is not blamed, because the node accepted new connections when it last ran that config.
+		// Count this as harm: the confirmation needs a new connection, which the new config's firewall may block. A revert is
+		// exempt, because the node accepted new connections when it last ran that config.
 		o.State.Record.Harm.Problem = "the node did not accept the confirmation of the new config: " + result.Error
 	}
 
@@ -88,7 +88,8 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	return retryUntilDeadline(o, result.Error)
 }
 
-// retryUntilDeadline stays at the step with the error as its message. After the deadline, the consequence applies.
+// retryUntilDeadline stays at the step with the problem as its message. After the deadline, the step's Overdue rule
+// applies.
 func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 	if !o.State.Running() {
 		return o.State // the call that would have started the operation was not recorded
@@ -107,9 +108,9 @@ func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
-		// While an installed upgrade awaits its reboot, the pull omits the installer, so a later one must fetch it afresh.
+		// The images are fresh now, except for an installer that the pull has skipped because the upgrade is installed.
 		if !o.upgradeInstalled() {
-			o.State.History.Repull = false
+			o.State.History.MustPullAfresh = false
 		}
 
 		return o.State.At(stepAfterPull(o, &o.State.Record), o.Now)
@@ -122,7 +123,7 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 	case StartHook:
 		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
 	case Rollback:
-		o.State.History.Replaced = nodeops.Replaced{} // Talos has swapped the default, whether or not its reboot ends.
+		o.State.History.ReplacedImage = nodeops.ReplacedImage{} // Talos has swapped the default, whether or not its reboot ends.
 
 		return o.State
 	case Reboot, RebootAgain, Try:
@@ -133,8 +134,9 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 	return d.State
 }
 
-// afterRejection postpones or fails the work if the node has rejected an install, a reboot or a config. If final is
-// false, the call can be repeated.
+// afterRejection postpones or fails the work if the node has rejected an install, a reboot or a config. final is false
+// if the step should instead be retried. Those calls store their step first, so an unchanged step shows that the
+// rejection came from an earlier call, such as a pull.
 func afterRejection(o *Operation, d Decision, result Result) (state nodeops.State, final bool) {
 	work := &d.State.Record.Work
 	storedBeforeCall := o.State.Record.Step == d.State.Record.Step

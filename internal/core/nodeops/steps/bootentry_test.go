@@ -15,7 +15,7 @@ import (
 // backOnTheOldImage is a node in the boot after the install.
 func backOnTheOldImage(entry nodeops.DefaultEntry) event {
 	return func(o *steps.Operation) {
-		o.State.History.Replaced = nodeops.Replaced{System: before, BootID: "first"}
+		o.State.History.ReplacedImage = nodeops.ReplacedImage{System: before, BootID: "first"}
 		o.Node.BootID = "second"
 		o.DefaultEntry = entry
 	}
@@ -26,7 +26,7 @@ func backOnTheOldImage(entry nodeops.DefaultEntry) event {
 // argument of backOnTheOldImage is the default entry that the node reports.
 func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 	rescued := backOnTheOldImage(nodeops.DefaultIsOther)
-	rescuedAgain := all(backOnTheOldImage(nodeops.DefaultUnknown), func(o *steps.Operation) { o.State.History.Replaced.NotDefault = true })
+	rescuedAgain := all(backOnTheOldImage(nodeops.DefaultUnknown), func(o *steps.Operation) { o.State.History.ReplacedImage.NotDefault = true })
 	correctedByHand := all(rescuedAgain, func(o *steps.Operation) { o.DefaultEntry = nodeops.DefaultIsRunning })
 	onlyReboots := func(o *steps.Operation) { o.State.Record.Work.Installer = "" }
 	sameVersion := func(o *steps.Operation) { o.State.Record.Work.Target.Version = before.Version }
@@ -82,7 +82,7 @@ func TestRollbackIsNotUndone(t *testing.T) {
 	byHand.State = steps.Next(*byHand).State
 
 	byIchor := upgradeAt(nodeops.StepRollback, backOnTheOldImage(nodeops.DefaultUnread))
-	byIchor.State.History.Replaced.NotDefault = true
+	byIchor.State.History.ReplacedImage.NotDefault = true
 	byIchor.State = steps.After(*byIchor, steps.Decision{State: byIchor.State, Action: steps.Rollback{}}, steps.Result{})
 
 	for name, o := range map[string]*steps.Operation{"with talosctl": byHand, "by Ichor, before a power cycle": byIchor} {
@@ -94,7 +94,7 @@ func TestRollbackIsNotUndone(t *testing.T) {
 
 			d := steps.Next(*o)
 			check.EqualIn(t, name, nodeops.StepRecover, d.State.Record.Step)
-			check.EqualIn(t, name, false, d.State.History.Replaced.NotDefault)
+			check.EqualIn(t, name, false, d.State.History.ReplacedImage.NotDefault)
 		})
 	}
 }

@@ -27,7 +27,7 @@ func (o *Operation) CanaryTimeout() time.Duration {
 var (
 	// A run enforces its own timeout, so only failing requests reach this one.
 	canaryDeadline = Deadline{"`canaryPod.timeoutSeconds` for each run, plus the call grace period", func(o *Operation) time.Duration {
-		return o.CanaryTimeout() + o.Timing.Grace
+		return o.CanaryTimeout() + o.Timing.CallGrace
 	}}
 
 	canarySkipped = Consequence{"The change continues without the canary pod", skipCanary}
@@ -36,16 +36,16 @@ var (
 )
 
 // handleCanaryUnavailable handles a canary pod that cannot be created or read. A change of the scheduler or the
-// controller manager (Work.Elected) can cause that, so such a change fails once the problem has lasted for the try
-// timeout. Any other operation becomes stuck.
+// controller manager can cause that, so such a change fails once the problem has lasted for the try timeout. Any other
+// operation becomes stuck.
 func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
-	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
+	if len(s.Record.Work.LeaderElected) == 0 || !o.canTakeBack() {
 		return stuck("Fix the cause, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
 	}
 
-	s.Record.ProbeFailed = cmp.Or(s.Record.ProbeFailed, nodeops.Stamp(o.Now))
-	if o.Now.Sub(s.Record.ProbeFailed) < o.Timing.TryTimeout {
+	s.Record.ProbeFailingSince = cmp.Or(s.Record.ProbeFailingSince, nodeops.Stamp(o.Now))
+	if o.Now.Sub(s.Record.ProbeFailingSince) < o.Timing.TryTimeout {
 		return s
 	}
 
@@ -56,13 +56,13 @@ func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 // pool. A revert of a recent change, or on a failing node, is not tested: the node is probably broken, so the run
 // before the change would only time out.
 func needsCanary(o *Operation, work *nodeops.Work) bool {
-	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
-	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
+	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.LastGoodConfig
+	repairs := work.Reverts() && (justChanged || o.Orders.NodeHasSymptom)
 
 	// Only the leaders of the scheduler and the controller manager do work, and any node may lead. So a change to them is
 	// tested on every control-plane node. A Kubernetes upgrade tests them only on the last node, when every possible
 	// leader has the new version.
-	testsLeaders := len(work.Elected) > 0 && (work.Component == "" || o.LastToUpgrade)
+	testsLeaders := len(work.LeaderElected) > 0 && (work.Component == "" || o.LastToUpgrade)
 	untested := !o.ProvenInPool || testsLeaders
 
 	return untested && !repairs && o.Verdict.RunsCanary(o.Settings.Canary, work)
@@ -71,9 +71,9 @@ func needsCanary(o *Operation, work *nodeops.Work) bool {
 func canaryBeforeStep(o *Operation) Decision {
 	switch {
 	case o.Settings.Canary.Image == "":
-		return store(skipCanary(o, ""))
+		return storeOnly(skipCanary(o, ""))
 	case o.Canary.Obstacle != "":
-		return store(skipCanary(o, o.Canary.Obstacle))
+		return storeOnly(skipCanary(o, o.Canary.Obstacle))
 	default:
 		return runCanary(o, recordCanary)
 	}
@@ -87,7 +87,8 @@ func skipCanary(o *Operation, why string) nodeops.State {
 	return s.WithWarning("the canary pod could not run", why).At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
-// recordCanary stores which checks of the canary passed before the change. Only those must pass after it.
+// recordCanary evaluates the run of the canary pod before the change. It records which checks passed, because only
+// those must pass after the change. If the pod did not start, the operation goes on without it.
 func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	var worked []string
 
@@ -96,7 +97,7 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 		case check.Problem == "":
 			worked = append(worked, check.Name)
 		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
-			s.Record.Canary.Worked = []string{check.Name} // The leading scheduler may already have the change, so its failure must count.
+			s.Record.Canary.PassedBefore = []string{check.Name} // the scheduler may lead on a changed node, so a failure must count later
 
 			return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 		case check.Name == nodeops.CanaryStart:
@@ -104,7 +105,7 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 		}
 	}
 
-	s.Record.Canary.Worked = worked
+	s.Record.Canary.PassedBefore = worked
 	if slices.Contains(worked, nodeops.CanaryVolume) {
 		s.Record.Canary.StorageClass = o.Canary.StorageClass
 	}
@@ -117,19 +118,19 @@ func canaryAfterStep(o *Operation) Decision {
 	s := o.State
 
 	// Longhorn starts no instance manager on a Node that the user keeps cordoned, so no volume attaches there after the reboot.
-	cannotAttach := s.Record.Work.Kind == nodeops.KindUpgrade && s.Record.Storage != nil && s.Record.Storage.Cordoned
+	cannotAttach := s.Record.Work.Kind == nodeops.KindUpgrade && s.Record.StorageBaseline != nil && s.Record.StorageBaseline.Cordoned
 
 	switch {
 	case o.mustYieldToRevert(), o.superseded():
 		s.Record.Verified = false
 
-		return store(s.End())
+		return storeOnly(s.End())
 	case !o.Verdict.RunsCanary(o.Settings.Canary, &s.Record.Work):
-		return store(awaitWorkloads(o, s))
+		return storeOnly(awaitWorkloads(o, s))
 	case cannotAttach:
 		s.Record.Verified = false
 
-		return store(awaitWorkloads(o, s.WithWarning("the canary pod was skipped, and runs on the pool's next node instead", "Longhorn attaches no volume on a cordoned Node")))
+		return storeOnly(awaitWorkloads(o, s.WithWarning("the canary pod was skipped, and runs on the pool's next node instead", "Longhorn attaches no volume on a cordoned Node")))
 	default:
 		return repeatCanary(o, evaluateCanary)
 	}
@@ -138,7 +139,8 @@ func canaryAfterStep(o *Operation) Decision {
 // canaryEvaluation returns the state that follows the result of a run.
 type canaryEvaluation func(*Operation, nodeops.State, []nodeops.CanaryCheck) nodeops.State
 
-// repeatCanary is runCanary with a delay after a failed run.
+// repeatCanary advances a run of the canary pod after the change, like runCanary. After a failed run, it first pauses
+// for Timing.Tolerance, so that a component that has just restarted can recover.
 func repeatCanary(o *Operation, ended canaryEvaluation) Decision {
 	canary := &o.State.Record.Canary
 	pausing := canary.Cause != "" && canary.Result == nil && !o.Canary.Exists && o.elapsed() < o.Timing.Tolerance
@@ -158,10 +160,10 @@ func repeatCanary(o *Operation, ended canaryEvaluation) Decision {
 func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	canary := &s.Record.Canary
 
-	lost := slices.IndexFunc(result, func(check nodeops.CanaryCheck) bool {
-		return check.Problem != "" && slices.Contains(canary.Worked, check.Name)
+	newlyFailed := slices.IndexFunc(result, func(check nodeops.CanaryCheck) bool {
+		return check.Problem != "" && slices.Contains(canary.PassedBefore, check.Name)
 	})
-	if lost < 0 {
+	if newlyFailed < 0 {
 		var problems string
 		for _, check := range result {
 			problems = prose.JoinNonEmpty("; ", problems, check.Problem)
@@ -173,16 +175,16 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 		return awaitWorkloads(o, s.WithWarning("the canary pod could not test these components, whose leader is on an unchanged node", prose.Names(o.Canary.Untested)))
 	}
 
-	if canary.Cause == "" {
-		canary.Cause = result[lost].Problem
-		canary.Lost = result[lost].Name
+	if canary.Cause == "" { // report the first failed run
+		canary.Cause = result[newlyFailed].Problem
+		canary.FailedCheck = result[newlyFailed].Name
 	}
 
 	if canary.Runs <= maxCanaryRuns {
 		return s.At(nodeops.StepCanaryAfter, o.Now)
 	}
 
-	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
+	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.FailedCheck})
 }
 
 // runCanary advances one run of the canary pod by one stage: it starts the Jobs, waits for them, stores their result,
@@ -195,24 +197,24 @@ func runCanary(o *Operation, ended canaryEvaluation) Decision {
 	switch result := s.Record.Canary.Result; {
 	case result != nil && o.Canary.Exists:
 		return Decision{s, StopCanary{}}
-	case result != nil && o.Canary.Unreleased != "" && !overdue:
+	case result != nil && o.Canary.VolumeProblem != "" && !overdue:
 		return o.wait("waiting until the canary pod's volume is deleted")
 	case result != nil:
-		if slices.Contains(result, nodeops.CanaryCheck{Name: nodeops.CanaryVolume}) {
-			result = append(slices.Clone(result), nodeops.CanaryCheck{Name: nodeops.CanaryRelease, Problem: o.Canary.Unreleased})
+		if slices.Contains(result, nodeops.CanaryCheck{Name: nodeops.CanaryVolume}) { // the volume worked, so its deletion is checked too
+			result = append(slices.Clone(result), nodeops.CanaryCheck{Name: nodeops.CanaryRelease, Problem: o.Canary.VolumeProblem})
 		}
 
 		s.Record.Canary.Result = nil
 		s.Record.Canary.Runs++
 
-		return store(ended(o, s, result))
+		return storeOnly(ended(o, s, result))
 	case !o.Canary.Exists:
 		return Decision{s.At(step, o.Now), StartCanary{}} // each run gets the whole timeout
 	case o.Canary.Done || overdue:
 		s.Record.Canary.Result = o.Canary.Checks
 
-		return store(s.At(step, o.Now))
-	case o.Canary.Incomplete:
+		return storeOnly(s.At(step, o.Now))
+	case o.Canary.AwaitsPeerPod:
 		// This node is not to blame if the canary's pod on another node starts slowly, so the run continues without it.
 		return Decision{s, StartCanary{WithoutPeer: o.elapsed() > o.Settings.Canary.Timeout/3}}
 	default:

@@ -59,7 +59,7 @@ func newCanaryNode(work nodeops.Work, runs ...canaryRun) *canaryNode {
 	n.Assessment.Work = work
 	n.Assessment.Goals = map[nodeops.Kind]nodeops.Goal{work.Kind: work.Goal}
 	n.Disruption.Facts = nodeopstest.Facts()
-	n.Granted = nodeops.OperationID(work, nodeops.History{})
+	n.GrantedID = nodeops.OperationID(work, nodeops.History{})
 	n.Disruption.Work = &work
 	n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
 
@@ -76,7 +76,7 @@ func (n *canaryNode) observe() {
 	}
 
 	if n.canaryRuns > 0 && slices.Contains(n.runs[min(n.canaryRuns, len(n.runs))-1], nodeops.CanaryRelease) {
-		n.Canary.Unreleased = "release fails"
+		n.Canary.VolumeProblem = "release fails"
 	}
 
 	n.eachDecision(n)
@@ -209,7 +209,7 @@ func TestCanaryAfterAnUpgradeIsSkippedWithAWarningOnACordonedLonghornNode(t *tes
 			n := newCanaryNode(upgrade, beforeUpgrade, afterUpgrade)
 			n.eachDecision = func(n *canaryNode) {
 				if n.State.Record.Step == nodeops.StepDrain {
-					n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
+					n.State.Record.StorageBaseline = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
 				}
 			}
 			n.run(g)
@@ -235,7 +235,7 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 		"a take-back":         func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeTakeBack },
 		"a CA rotation":       func(n *canaryNode) { n.Assessment.Work.Purpose = nodeops.PurposeRotateCA },
 		"started by an earlier release": func(n *canaryNode) {
-			n.State.Record = nodeops.Record{ID: n.Granted, Work: kubeletChange, Step: nodeops.StepPull, Since: now}
+			n.State.Record = nodeops.Record{ID: n.GrantedID, Work: kubeletChange, Step: nodeops.StepPull, Since: now}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -311,7 +311,7 @@ func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *t
 	} {
 		t.Run(name, func(t *testing.T) {
 			work := kubeletChange
-			work.Elected = []string{"kube-scheduler"}
+			work.LeaderElected = []string{"kube-scheduler"}
 
 			g := NewWithT(t)
 			n := newCanaryNode(work, test.runs...)
@@ -332,7 +332,7 @@ func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *t
 // toward the time limit: 2 failed requests are tolerated, while 100 fail the change.
 func TestFailingCanaryRequestsAfterAManagerOutageFailASchedulerChangeOnlyIfTheyPersist(t *testing.T) {
 	work := kubeletChange
-	work.Elected = []string{"kube-scheduler"} // any other change would get stuck instead
+	work.LeaderElected = []string{"kube-scheduler"} // any other change would get stuck instead
 
 	for failingRequests, changeFails := range map[int]bool{2: false, 100: true} { // one request every 5 s, and failures count after a minute
 		t.Run(fmt.Sprint(failingRequests), func(t *testing.T) {
@@ -372,7 +372,7 @@ func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
 			if record.Step == nodeops.StepUndo {
 				n.Node.Active = n.Node.Persistent
 			}
-		case record.ProbeFailed.IsZero(): // the first failure
+		case record.ProbeFailingSince.IsZero(): // the first failure
 			n.Health = health.Checks{{Name: health.ProbeVIP, Probe: true, Problem: "the virtual IP is gone"}}
 		default:
 			n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "a pod does not respond"}}
@@ -407,7 +407,7 @@ func TestCanaryWaitsAThirdOfItsTimeoutForItsPeer(t *testing.T) {
 		t.Run(fmt.Sprint(elapsed), func(t *testing.T) {
 			o := changeAt(nodeops.StepCanaryBefore, after(elapsed))
 			o.Settings.Canary = nodeops.CanarySettings{Image: "image", Timeout: 60 * time.Second}
-			o.Canary = nodeops.Canary{Exists: true, Incomplete: true} // its peer, a pod on another node, has no address yet
+			o.Canary = nodeops.Canary{Exists: true, AwaitsPeerPod: true} // its peer, a pod on another node, has no address yet
 
 			NewWithT(t).Expect(steps.Next(*o).Action).To(Equal(want), "after %s", elapsed)
 		})

@@ -41,10 +41,11 @@ func (o *Operation) tryTimeout() time.Duration {
 	return o.Timing.RestartTimeout
 }
 
-// applyStep records the node's health and workloads, has it hand over any virtual IP, and then starts try mode.
+// applyStep starts a live config change: it records the node's health and workloads, and starts try mode. If the change
+// would interrupt a virtual IP on the node, that is moved first.
 func applyStep(o *Operation) Decision {
-	if o.keepsNewConfig() {
-		return store(o.State.At(nodeops.StepVerify, o.Now))
+	if o.keepsNewConfig() { // it has already been applied
+		return storeOnly(o.State.At(nodeops.StepVerify, o.Now))
 	}
 
 	if unsafe := o.whyUnsafe(); unsafe != "" {
@@ -53,12 +54,12 @@ func applyStep(o *Operation) Decision {
 
 	s := withWorkloads(o, withBaseline(o), o.Workloads)
 
-	// Talos needs the API server's pod status to give up the virtual IP. If that is down, no client is interrupted.
+	// Talos gives up the virtual IP only if the kubelet and the API server work. If they do not, no client uses it anyway.
 	checks := o.allChecks()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
 	if o.HoldsVIP && canResign && s.Record.Work.InterruptsAPIServer() {
-		return store(s.At(nodeops.StepMoveVIP, o.Now))
+		return storeOnly(s.At(nodeops.StepMoveVIP, o.Now))
 	}
 
 	return startTry(o, s)
@@ -68,21 +69,22 @@ func applyStep(o *Operation) Decision {
 const maxHandovers = 2
 
 // moveVIPStep hands the virtual IP to another node before the change. Each attempt restarts the kubelet, so it waits
-// for the node in between. If the address keeps returning, the change fails, unless it is a revert or the user insists.
+// for the node in between. If the node still holds the address, the change fails, unless it is a revert or the user
+// insists.
 func moveVIPStep(o *Operation) Decision {
 	s := o.State
 
 	switch problem := cmp.Or(o.whyUnsafe(), o.worstProblem().Problem); {
 	case o.keepsNewConfig():
-		return store(s.At(nodeops.StepVerify, o.Now))
+		return storeOnly(s.At(nodeops.StepVerify, o.Now))
 	case problem != "":
 		return o.wait("waiting for the node: %s", problem)
-	case o.HoldsVIP && s.Record.Handovers < maxHandovers:
-		s.Record.Handovers++
+	case o.HoldsVIP && s.Record.VIPHandovers < maxHandovers:
+		s.Record.VIPHandovers++
 
-		return Decision{s.WithMessage("the node still holds the virtual IP"), MoveVIP{WithLeadership: s.Record.Handovers > 1}}
+		return Decision{s.WithMessage("the node still holds the virtual IP"), MoveVIP{WithLeadership: s.Record.VIPHandovers > 1}}
 	case o.HoldsVIP && !s.Record.Work.Reverts() && !o.Verdict.Insisted:
-		return store(o.abandon(blameChange(o, s, nodeops.Harm{Problem: "no other control-plane node took over the virtual IP"})))
+		return storeOnly(o.abandon(blameChange(o, s, nodeops.Harm{Problem: "no other control-plane node took over the virtual IP"})))
 	default:
 		return startTry(o, s)
 	}
@@ -98,18 +100,18 @@ func startTry(o *Operation, s nodeops.State) Decision {
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
-	// An insisted change is confirmed despite problems, but after half the timeout, so that nodes restart apart.
+	// If the user insists, confirm despite any problem, but only after half the timeout, so that nodes restart one by one.
 	insisted := o.Verdict.Insisted && o.runsNewConfig() && o.elapsed() > o.tryTimeout()/2
 
 	switch {
 	case o.TakesBack():
-		return store(o.State.At(nodeops.StepUndo, o.Now))
+		return storeOnly(o.State.At(nodeops.StepUndo, o.Now))
 	case o.keepsNewConfig() && o.State.Record.Work.Urgent():
-		return store(o.State.At(nodeops.StepRecover, o.Now))
+		return storeOnly(o.State.At(nodeops.StepRecover, o.Now))
 	case o.keepsNewConfig() && problem.Problem != "" && !insisted:
-		return store(o.State.At(nodeops.StepVerify, o.Now))
+		return storeOnly(o.State.At(nodeops.StepVerify, o.Now))
 	case o.keepsNewConfig():
-		return store(afterPassing(o, o.State))
+		return storeOnly(afterPassing(o, o.State))
 	case o.Unreachable == "" && !o.runsNewConfig():
 		return handleOtherConfig(o)
 	case insisted:
@@ -118,7 +120,7 @@ func tryStep(o *Operation) Decision {
 		return handleProblemInTry(o, problem)
 	}
 
-	o.State.Record.ProbeFailed = time.Time{}
+	o.State.Record.ProbeFailingSince = time.Time{}
 	o.State.Record.Harm.Probe = false
 
 	s, longEnough := trackHealthyPeriod(o)
@@ -126,11 +128,12 @@ func tryStep(o *Operation) Decision {
 		return confirmWithWorkloads(o, s)
 	}
 
-	return store(s)
+	return storeOnly(s)
 }
 
-// handleProblemInTry records a problem that the node did not have before the change. It undoes the change at once for a
-// crash or a failed probe, and otherwise waits, because most problems pass once the components have restarted.
+// handleProblemInTry records a problem that the node did not have before the change, keeping the worst as the Harm. It
+// undoes the change at once for a crash or a lasting probe failure. Other problems usually pass once components
+// restart.
 func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	problem.Severity = severityOf(o, problem)
 	s, probeFails := trackProbes(o, whileUnhealthy(o, "%s", problem.Problem))
@@ -151,21 +154,22 @@ func handleProblemInTry(o *Operation, problem health.Check) Decision {
 
 	switch {
 	case o.superseded():
-		return store(s.At(nodeops.StepUndo, o.Now))
+		return storeOnly(s.At(nodeops.StepUndo, o.Now))
 	case o.Verdict.Insisted, mayBeOldCrash && !problem.Probe:
-		return store(s)
+		return storeOnly(s)
 	case causedByChange && problem.Severity == health.Crashing, probeFails:
-		return store(investigateOrBlame(o, s, cause).At(nodeops.StepUndo, o.Now))
+		return storeOnly(investigateOrBlame(o, s, cause).At(nodeops.StepUndo, o.Now))
 	default:
-		return store(s)
+		return storeOnly(s)
 	}
 }
 
-// severityOf returns the severity of a problem, but does not count an expected crash as one. When the kubelet restarts
-// together with the static pods, the new pods exit until it has stopped the previous ones, which hold their ports.
+// severityOf returns the severity of a problem, but does not count an expected crash as one. Components crash during a
+// Kubernetes CA rotation, and if the kubelet restarts with them, until it has stopped the old pods that hold their
+// ports.
 func severityOf(o *Operation, problem health.Check) health.Severity {
 	work := &o.State.Record.Work
-	portInUse := slices.Contains(work.Along, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
+	portInUse := slices.Contains(work.OtherComponents, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
 
 	if work.RotatesKubernetesCA() || portInUse {
 		return min(problem.Severity, health.Failing)
@@ -191,26 +195,26 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 
 	switch onlyProbesFail := probeProblem && (!otherProblem || rejectsWrites); {
 	case !onlyProbesFail, o.Unreachable != "":
-		s.Record.ProbeFailed = time.Time{}
+		s.Record.ProbeFailingSince = time.Time{}
 
 		return s, false
-	case s.Record.ProbeFailed.IsZero():
-		s.Record.ProbeFailed = nodeops.Stamp(o.Now)
+	case s.Record.ProbeFailingSince.IsZero():
+		s.Record.ProbeFailingSince = nodeops.Stamp(o.Now)
 	}
 
-	return s, o.Now.Sub(s.Record.ProbeFailed) >= o.Timing.Tolerance
+	return s, o.Now.Sub(s.Record.ProbeFailingSince) >= o.Timing.Tolerance
 }
 
 // handleOtherConfig handles a node that should be trying the config, but runs another: the call has not arrived, or
 // Talos has undone the change.
 func handleOtherConfig(o *Operation) Decision {
 	switch neverArrived := o.State.Record.Harm == (nodeops.Harm{}) && o.elapsed() < o.tryTimeout() && !o.rebooted(); {
-	case o.elapsed() <= o.Timing.Grace:
-		return store(o.State)
+	case o.elapsed() <= o.Timing.CallGrace: // the call may still arrive
+		return storeOnly(o.State)
 	case neverArrived:
-		return store(o.postponeFor(o.State, o.Timing.Grace, "%s", cmp.Or(o.State.Record.Message, "the config did not reach the node")))
+		return storeOnly(o.postponeFor(o.State, o.Timing.CallGrace, "%s", cmp.Or(o.State.Record.Message, "the config did not reach the node")))
 	default:
-		return store(undoUnconfirmed(o, ""))
+		return storeOnly(undoUnconfirmed(o, ""))
 	}
 }
 
@@ -218,16 +222,15 @@ func handleOtherConfig(o *Operation) Decision {
 const maxUnconfirmed = 3
 
 // undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is
-// investigated or blamed. If not, the manager was probably away, so the change gets up to maxUnconfirmed attempts. It
-// fails at once if it may be what stopped the manager: it is on a control-plane node, and the manager needs the
-// cluster.
+// investigated or blamed. If not, the manager was probably down, so the change gets up to maxUnconfirmed attempts. It
+// fails at once if it may be what stopped the manager, which can depend on a control-plane node of this cluster.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
 	}
 
-	// Final work, such as a take-back, is retried without a limit. completeIfEnded sets the delay between its attempts.
-	if o.State.Record.Final() {
+	// A take-back and the like are retried without a limit. completeIfEnded sets the delay between the attempts.
+	if o.State.Record.NeverUndone() {
 		return o.State.At(nodeops.StepUndo, o.Now)
 	}
 
@@ -263,8 +266,8 @@ func likeliestHarm(o *Operation) nodeops.Harm {
 	}
 }
 
-// undoStep ends try mode. It applies the node's persistent config if that is what the node ran before, and otherwise
-// waits for Talos' own timer.
+// undoStep ends try mode, and goes on to StepRecover. It applies the node's persistent config if that is what the node
+// ran before, and otherwise waits for Talos' own timer.
 func undoStep(o *Operation) Decision {
 	previous := o.State.Record.Before.ConfigHash
 	trial := &o.State.History.Trial
@@ -275,11 +278,11 @@ func undoStep(o *Operation) Decision {
 
 	switch {
 	case o.Unreachable != "" && reclaimed:
-		return store(endComparison(o, ""))
+		return storeOnly(endComparison(o, ""))
 	case o.Unreachable != "":
 		return o.wait("waiting for Talos to revert the change: %s", o.Unreachable)
-	case !o.runsNewConfig() || nodeops.Hash(o.Node.Active) == previous || o.keepsNewConfig():
-		return store(o.State.At(nodeops.StepRecover, o.Now))
+	case !o.runsNewConfig() || nodeops.Hash(o.Node.Active) == previous || o.keepsNewConfig(): // try mode is over
+		return storeOnly(o.State.At(nodeops.StepRecover, o.Now))
 	case nodeops.Hash(o.Node.Persistent) == previous:
 		return Decision{o.State.WithMessage("restoring the previous config"), Undo{}}
 	default:

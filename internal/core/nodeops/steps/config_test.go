@@ -63,7 +63,7 @@ func runControlPlaneChange(t *testing.T, given event, eachSecond func(*liveChang
 			l.decide(t)
 		}
 
-		if l.State.History.Last != "" {
+		if l.State.History.LastOperation != "" {
 			return l
 		}
 	}
@@ -358,4 +358,6 @@ func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
 	NewWithT(t).Expect(o.State.Record.Harm.Problem).To(HaveSuffix("confirmation of the new config: first"), "the first error is kept")
 }
 
-func hadLonghorn(o *steps.Operation) { o.State.Record.Storage = &longhorn.Baseline{Ready: true} }
+func hadLonghorn(o *steps.Operation) {
+	o.State.Record.StorageBaseline = &longhorn.Baseline{Ready: true}
+}

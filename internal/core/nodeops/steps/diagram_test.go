@@ -65,7 +65,7 @@ func (l *life) attempt(harmed ...nodeops.Workload) {
 		}
 	}
 
-	l.Granted = nodeops.OperationID(l.Assessment.Work, l.State.History)
+	l.GrantedID = nodeops.OperationID(l.Assessment.Work, l.State.History)
 	l.run(l.g)
 	l.note()
 }

@@ -14,7 +14,7 @@ import (
 // return to after its reboot.
 func prepareStep(o *Operation) Decision {
 	if o.Node.Platform == "container" {
-		return store(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
+		return storeOnly(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
 	}
 
 	if unsafe := o.whyUnsafe(); unsafe != "" {
@@ -26,23 +26,23 @@ func prepareStep(o *Operation) Decision {
 
 	checksStorage := d.Longhorn != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
 	if checksStorage && d.Longhorn.Installed() {
-		s.Record.Storage = new(d.Longhorn.Baseline(d.Request.Node))
+		s.Record.StorageBaseline = new(d.Longhorn.Baseline(d.Request.Node))
 		s.Record.StorageNamespace = d.Longhorn.Namespace()
 	}
 
 	if d.Evicts() {
 		s.Record.Evicting = true
 
-		return store(s.At(nodeops.StepEvict, o.Now))
+		return storeOnly(s.At(nodeops.StepEvict, o.Now))
 	}
 
-	return store(s.At(nodeops.StepDrain, o.Now))
+	return storeOnly(s.At(nodeops.StepDrain, o.Now))
 }
 
 // evictStep has Longhorn move the node's replicas, and goes on to the drain once they are gone.
 func evictStep(o *Operation) Decision {
 	if !o.Disruption.Evicts() {
-		return store(o.postpone("Longhorn can no longer evict the node's replicas"))
+		return storeOnly(o.postpone("Longhorn can no longer evict the node's replicas"))
 	}
 
 	switch verdict := o.Disruption.Longhorn.Evacuation(o.Disruption.Request); {
@@ -54,7 +54,7 @@ func evictStep(o *Operation) Decision {
 
 		return Decision{o.State.At(nodeops.StepDrain, o.Now), EvictReplicas{}}
 	case verdict.Eviction == storage.EvictionInfeasible:
-		return store(o.postpone("%s", verdict.Message()))
+		return storeOnly(o.postpone("%s", verdict.Message()))
 	default:
 		return Decision{withProgress(o, verdict).WithMessage("%s", verdict.Message()), EvictReplicas{}}
 	}
@@ -66,53 +66,55 @@ func drainStep(o *Operation) Decision {
 	case o.NodeMissing:
 		return registerNode(o)
 	case o.Uncordoned:
-		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // the drain counts from the cordon
+		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // Drain cordons it, and the timeout starts now
 	case podsRemain(o):
 		return evictPods(o)
 	default:
-		return store(o.State.At(nodeops.StepStopStorage, o.Now))
+		return storeOnly(o.State.At(nodeops.StepStopStorage, o.Now))
 	}
 }
 
-// registerNode restarts the kubelet of a deleted Node, because a kubelet registers only when it starts. If that does
-// not help, the operation goes on once Kubernetes has removed the Node's pods, which leaves nothing to drain.
+// registerNode handles a deleted Node. A kubelet registers only when it starts, so it restarts the kubelet a few times,
+// with pauses. If that fails, the operation goes on once Kubernetes has removed the Node's pods, leaving nothing to
+// drain.
 func registerNode(o *Operation) Decision {
 	s := o.State.WithMessage("its Node has been deleted; restarting the kubelet, so that it registers again")
 
-	switch due := o.elapsed() >= time.Duration(s.Record.Registrations)*o.Timing.Stability; {
+	switch due := o.elapsed() >= time.Duration(s.Record.RestartsToRegister)*o.Timing.Stability; {
 	case !due:
-		return store(s)
-	case s.Record.Registrations < maxKubeletRestarts:
-		s.Record.Registrations++
+		return storeOnly(s)
+	case s.Record.RestartsToRegister < maxKubeletRestarts:
+		s.Record.RestartsToRegister++
 
 		return Decision{s, RestartKubelet{}}
 	case podsRemain(o):
 		return o.wait("%s", o.DrainWaitsFor)
 	default:
-		return store(s.At(nodeops.StepStopStorage, o.Now))
+		return storeOnly(s.At(nodeops.StepStopStorage, o.Now))
 	}
 }
 
 func podsRemain(o *Operation) bool { return o.DrainWaitsFor != "" }
 
-// evictPods evicts the remaining pods. Once the drain is overdue, it keeps the last message instead, which may name a
-// blocking PodDisruptionBudget.
+// evictPods evicts the remaining pods. Once the drain is overdue, it only keeps the last message, so that the timeout
+// reports the error of the last eviction, such as a blocking PodDisruptionBudget.
 func evictPods(o *Operation) Decision {
 	overdue := o.elapsed() > o.Settings.DrainTimeout
 	causeRecorded := o.State.Record.Message != ""
 
 	if overdue && causeRecorded {
-		return store(o.State)
+		return storeOnly(o.State)
 	}
 
 	return Decision{o.State.WithMessage("%s", o.DrainWaitsFor), Drain{}}
 }
 
-// stopStorageStep evicts Longhorn's pods while its replicas may go offline, and then starts the install or the reboot.
+// stopStorageStep evicts Longhorn's own pods, as long as the safety rules allow that. It then starts the install or the
+// reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned, o.NodeMissing && podsRemain(o):
-		return store(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
+		return storeOnly(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
 	case o.whyUnsafe() != "":
 		return awaitSafety(o)
 	case podsRemain(o):
@@ -120,7 +122,7 @@ func stopStorageStep(o *Operation) Decision {
 	}
 
 	s := o.State
-	s.Record.Before.BootID = o.Node.BootID
+	s.Record.Before.BootID = o.Node.BootID // a different one will show that the node has rebooted
 
 	if installsBeforeReboot(o) {
 		return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}

@@ -16,9 +16,9 @@ import (
 // fallbackEndangersEtcd reports whether an upgraded control-plane node is at risk from Talos' fallback. If a node never
 // becomes ready, Talos boots the previous image by itself, whose etcd may not read the newer etcd's data.
 func fallbackEndangersEtcd(o *Operation) bool {
-	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
+	staysUnready := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
 
-	return o.VerifiesEtcdUpgrade() && lingers && !o.State.Record.FallbackDropped && !previousImageReadsEtcd(o)
+	return o.VerifiesEtcdUpgrade() && staysUnready && !o.State.Record.FallbackDropped && !previousImageReadsEtcd(o)
 }
 
 // mustDropFallback reports whether to turn Talos' fallback to the previous image off now. Doing so may overwrite that
@@ -31,16 +31,17 @@ func mustDropFallback(o *Operation) bool {
 	converted := hasNewData(o.Etcd) || slices.ContainsFunc(o.EtcdPeers, hasNewData) || onlyMemberHasRun
 
 	kept := record.FallbackKept
-	due := kept.Problem == "" || (!kept.Retry.IsZero() && o.Now.After(kept.Retry))
+	due := kept.Problem == "" || (!kept.Retry.IsZero() && o.Now.After(kept.Retry)) // the first attempt, or a retry
 
 	return fallbackEndangersEtcd(o) && converted && due
 }
 
-// dropFallback keeps Talos from booting the previous image by itself, and Ichor from making that image the default.
+// dropFallback decides to turn off Talos' fallback to the previous image, and forgets that image, so that Ichor never
+// boots it.
 func dropFallback(s nodeops.State) Decision {
 	s.Record.FallbackDropped = true
 	s.Record.FallbackKept = nodeops.FallbackKept{}
-	s.History.Replaced = nodeops.Replaced{}
+	s.History.ReplacedImage = nodeops.ReplacedImage{}
 
 	return Decision{s, DropFallback{}}
 }
@@ -51,7 +52,7 @@ func keptFallback(o *Operation, result Result) nodeops.FallbackKept {
 
 	kept := nodeops.FallbackKept{Problem: prose.ShortenTo(result.Error, maxLength)}
 	if result.Temporary {
-		kept.Retry = nodeops.Stamp(o.Now.Add(o.Timing.Backoff))
+		kept.Retry = nodeops.Stamp(o.Now.Add(o.Timing.RetryDelay))
 	}
 
 	return kept

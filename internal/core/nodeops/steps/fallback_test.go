@@ -29,7 +29,7 @@ func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) 
 			calls := 0
 			o := upgradeAt(nodeops.StepVerify, upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
 				o.Node.NotReady = "Talos is in stage booting"
-				o.Timing.Backoff = 5 * time.Minute
+				o.Timing.RetryDelay = 5 * time.Minute
 				o.Etcd = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}
 				o.EtcdWrites = etcd.Written
 			})

@@ -49,8 +49,8 @@ func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.Sta
 
 // abandon gives up the work and returns the node to service, without the wait for storage or the tests of a change.
 func (o *Operation) abandon(s nodeops.State) nodeops.State {
-	s.Record.Storage = nil
-	s.Record.Passed = false
+	s.Record.StorageBaseline = nil
+	s.Record.PassedNodeChecks = false
 
 	return returnToService(o, s)
 }
@@ -66,7 +66,7 @@ func returnToService(o *Operation, s nodeops.State) nodeops.State {
 
 // finishWithHook finishes the operation, after running the after-reboot hook if the before-drain hook may have started.
 func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
-	if s.Record.Hooks.Open() {
+	if s.Record.Hooks.InProgress() {
 		return s.At(nodeops.StepAfterHook, o.Now)
 	}
 
@@ -81,7 +81,7 @@ func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 		return startRetest(o, s)
 	case mustCompare(o, s):
 		return startCompare(o, s)
-	case !s.Record.Passed:
+	case !s.Record.PassedNodeChecks:
 		return s.End()
 	case s.Record.Canary.Wanted():
 		return s.At(nodeops.StepCanaryAfter, o.Now)
@@ -91,38 +91,38 @@ func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 }
 
 func (o *Operation) postpone(format string, args ...any) nodeops.State {
-	return o.postponeFor(o.State, o.Timing.Backoff, format, args...)
+	return o.postponeFor(o.State, o.Timing.RetryDelay, format, args...)
 }
 
 // backOff postpones work for twice as long as the last time.
 func backOff(o *Operation, format string, args ...any) nodeops.State {
 	s := o.State.WithRetry(o.State.Record.Work)
 
-	return o.postponeFor(s, s.History.Retries.Delay(o.Timing.Backoff), format, args...)
+	return o.postponeFor(s, s.History.Retries.Delay(o.Timing.RetryDelay), format, args...)
 }
 
 // restoreGrace is how long step Restore runs before an abort skips it.
 const restoreGrace = 30 * time.Second
 
 // abort ends the operation at the user's request, and stops the rollout so that the work does not start again. It still
-// undoes a config in try mode, uncordons the Node and runs the after-reboot hook. It skips the uncordon or the hook
-// only if that hangs while the Kubernetes API is up.
+// undoes a config in try mode, uncordons the Node and runs the after-reboot hook. If the operation is already at one of
+// the last two, it skips that step only if it hangs although the Kubernetes API is up.
 func abort(o *Operation) nodeops.State {
 	s := o.State
-	if !s.Record.Cleanup {
+	if !s.Record.CleanupOnly {
 		s = s.WithFailure("%s", prose.WithCause("the operation was aborted at step "+string(s.Record.Step), s.Record.Message))
 	}
 
 	s.Abort = false
 	s.Record.Aborted = true
 	s.Record.Verified = false
-	s.Record.Passed = false
+	s.Record.PassedNodeChecks = false
 
 	switch s.Record.Step {
 	case nodeops.StepTry:
 		return s.At(nodeops.StepUndo, o.Now)
 	case nodeops.StepRestore:
-		s.Record.Storage = nil
+		s.Record.StorageBaseline = nil
 
 		if o.elapsed() < restoreGrace || o.Verdict.EndpointFails {
 			return s
@@ -130,7 +130,7 @@ func abort(o *Operation) nodeops.State {
 
 		return finishWithHook(o, s)
 	case nodeops.StepAfterHook:
-		s.Record.Storage = nil
+		s.Record.StorageBaseline = nil
 
 		if !s.Record.Stuck || o.Verdict.EndpointFails {
 			return s
@@ -151,7 +151,7 @@ func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 // afterRestore continues once the Node is uncordoned: first with the after-reboot hook, then with the wait for
 // Longhorn, then with the tests.
 func afterRestore(o *Operation) nodeops.State {
-	if o.State.Record.Hooks.Open() || o.State.Record.Storage == nil || o.Deleting {
+	if o.State.Record.Hooks.InProgress() || o.State.Record.StorageBaseline == nil || o.Deleting {
 		return finishWithHook(o, o.State)
 	}
 
@@ -161,34 +161,35 @@ func afterRestore(o *Operation) nodeops.State {
 // healStep waits until Longhorn's volumes are as healthy as before the reboot.
 func healStep(o *Operation) Decision {
 	s := o.State
-	if o.Disruption.Longhorn == nil || s.Record.Storage == nil {
-		return store(finishWithTests(o, s))
+	if o.Disruption.Longhorn == nil || s.Record.StorageBaseline == nil {
+		return storeOnly(finishWithTests(o, s))
 	}
 
-	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.Storage)
+	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.StorageBaseline)
 
-	// Longhorn may need the node's next work or a deletion, which wait for this operation and have their own checks.
-	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.Backoff
+	// Longhorn may only recover after the node's next change or another Machine's deletion. Both wait for this operation,
+	// so it gives way to them in the end. They have their own safety checks.
+	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.RetryDelay
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 
 	switch {
 	case verdict.OK():
-		return store(finishWithTests(o, s))
+		return storeOnly(finishWithTests(o, s))
 	case o.mustYieldToRevert():
-		return store(s.End())
+		return storeOnly(s.End())
 	case verdict.Has(storage.ReasonDiskChanged):
-		return store(s.WithFailure("%s", verdict.Message()).End())
+		return storeOnly(s.WithFailure("%s", verdict.Message()).End())
 	case workMayHelp, deletionMayHelp:
 		s.Record.Verified = false
 
-		return store(s.WithFailure("storage did not recover after the reboot: %s", verdict.Message()).End())
+		return storeOnly(s.WithFailure("storage did not recover after the reboot: %s", verdict.Message()).End())
 	default:
-		return store(withProgress(o, verdict).WithMessage("waiting for storage to recover: %s", verdict.Message()))
+		return storeOnly(withProgress(o, verdict).WithMessage("waiting for storage to recover: %s", verdict.Message()))
 	}
 }
 
 // withProgress restarts the step's deadline if Longhorn has made progress with the volumes that the step waits for:
-// less is left to copy than ever before, or there are more such volumes than before, which need time of their own.
+// less is left to copy than ever before. It also does so if there are more such volumes, which need time of their own.
 func withProgress(o *Operation, verdict storage.Verdict) nodeops.State {
 	s := o.State
 	best := s.Record.Progress

@@ -61,7 +61,7 @@ func longhornUnreadable(o *steps.Operation) {
 	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
 }
 func rebooted(o *steps.Operation)           { o.Node.BootID = "second" }
-func installUnconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
+func installUnconfirmed(o *steps.Operation) { o.State.Record.InstallUnconfirmed = true }
 func installed(o *steps.Operation) {
 	o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: "first", Work: upgrade}
 }
@@ -116,7 +116,7 @@ func downtimeAllowed(o *steps.Operation) { o.Disruption.Request.AllowDowntime = 
 func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 	o := &steps.Operation{
 		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
-		Granted: nodeops.OperationID(upgrade, nodeops.History{}),
+		GrantedID: nodeops.OperationID(upgrade, nodeops.History{}),
 		Poll: steps.Poll{
 			Node:       nodeops.Node{System: before, BootID: "first", Address: "192.0.2.1"},
 			Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindUpgrade: upgrade.Goal}},
@@ -126,7 +126,7 @@ func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 
 	if step != idle {
 		o.State.Record = nodeops.Record{
-			ID: o.Granted, Work: upgrade, Step: step, Since: now, Before: nodeops.Before{System: before, BootID: "first", Ready: true},
+			ID: o.GrantedID, Work: upgrade, Step: step, Since: now, Before: nodeops.Before{System: before, BootID: "first", Ready: true},
 		}
 	}
 
@@ -182,10 +182,10 @@ func changeAt(step nodeops.Step, events ...event) *steps.Operation {
 	o.Settings.Canary = nodeops.CanarySettings{}
 
 	if step != idle {
-		trial := nodeops.Trial{Rollout: "rollout", Goal: kubeletChange.Goal, Previous: nodeops.Hash(o.Node.Active)}
+		trial := nodeops.Trial{Rollout: "rollout", Goal: kubeletChange.Goal, LastGoodConfig: nodeops.Hash(o.Node.Active)}
 		o.State.History.Trial = trial
 		o.State.Record = nodeops.Record{
-			ID: o.Granted, Work: kubeletChange, Step: step, Since: now, Trial: &trial, Before: nodeops.Before{BootID: o.Node.BootID, ConfigHash: trial.Previous},
+			ID: o.GrantedID, Work: kubeletChange, Step: step, Since: now, Trial: &trial, Before: nodeops.Before{BootID: o.Node.BootID, ConfigHash: trial.LastGoodConfig},
 		}
 	}
 
@@ -201,9 +201,9 @@ func changePersisted(o *steps.Operation) { changeInTryMode(o); o.Node.Persistent
 func takeBackOrdered(o *steps.Operation) { o.Orders.TakeBack = true }
 func rolloutFailed(o *steps.Operation)   { o.Verdict.FailedRollouts = map[string]bool{"rollout": true} }
 func insisted(o *steps.Operation)        { o.Verdict.Insisted = true }
-func repairing(o *steps.Operation)       { o.Verdict.Repairing = true }
+func repairing(o *steps.Operation)       { o.Verdict.RevertHasRepaired = true }
 func urgently(o *steps.Operation)        { o.Orders.Urgent = true }
-func withoutLease(o *steps.Operation)    { o.Granted = "" }
+func withoutLease(o *steps.Operation)    { o.GrantedID = "" }
 func configCorrected(o *steps.Operation) { o.Assessment.Goals[nodeops.KindConfig] = "other" }
 
 func onControlPlane(o *steps.Operation) {
@@ -249,7 +249,7 @@ func needsNext(p nodeops.Purpose) event {
 func grantedFor(p nodeops.Purpose) event {
 	return func(o *steps.Operation) {
 		o.Assessment.Work.Purpose = p
-		o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
+		o.GrantedID = nodeops.OperationID(o.Assessment.Work, o.State.History)
 		o.Assessment.Work.SetUrgent(false)
 	}
 }

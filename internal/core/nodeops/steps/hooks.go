@@ -37,26 +37,27 @@ func awaitedJob(o *Operation) nodeops.Job {
 	return o.Jobs[nodeops.HookAfterReboot]
 }
 
-// beforeHookStep runs the Job of hooks.beforeDrain. It precedes the safety checks, which a slow Job would outdate.
+// beforeHookStep runs the Job of hooks.beforeDrain. It comes before the safety checks, which a slow Job would make
+// stale.
 func beforeHookStep(o *Operation) Decision {
 	switch {
-	case !o.State.Record.Hooks.Open():
-		return openHooks(o)
+	case !o.State.Record.Hooks.InProgress():
+		return startHooks(o)
 	case hookDone(o, nodeops.HookBeforeDrain):
-		return store(o.State.At(nodeops.StepPrepare, o.Now))
+		return storeOnly(o.State.At(nodeops.StepPrepare, o.Now))
 	default:
 		return awaitHook(o, nodeops.HookBeforeDrain)
 	}
 }
 
-// openHooks records the hooks of the operation, once both CronJobs are usable. The first Job must not start unless the
+// startHooks records the hooks of the operation, once both CronJobs are usable. The first Job must not start unless the
 // second can be created too.
-func openHooks(o *Operation) Decision {
+func startHooks(o *Operation) Decision {
 	s := o.State
 
 	switch {
 	case o.Disruption.NeverServed, !o.Settings.HasHooks():
-		return store(s.At(nodeops.StepPrepare, o.Now))
+		return storeOnly(s.At(nodeops.StepPrepare, o.Now))
 	case o.TemplateProblem != "":
 		return o.wait("%s", o.TemplateProblem)
 	}
@@ -66,7 +67,7 @@ func openHooks(o *Operation) Decision {
 		BeforeDrain: o.Settings.Hooks.BeforeDrain, AfterReboot: o.Settings.Hooks.AfterReboot,
 	}
 
-	return store(s.At(nodeops.StepBeforeHook, o.Now))
+	return storeOnly(s.At(nodeops.StepBeforeHook, o.Now))
 }
 
 // afterHookStep runs the Job of hooks.afterReboot. It first stops the before-drain Job, which could redo its work.
@@ -85,10 +86,10 @@ func afterHookStep(o *Operation) Decision {
 		return awaitHook(o, nodeops.HookAfterReboot)
 	}
 
-	closed := *o
-	closed.State.Record.Hooks = nodeops.HookRecord{}
+	withoutHooks := *o
+	withoutHooks.State.Record.Hooks = nodeops.HookRecord{}
 
-	return store(afterRestore(&closed))
+	return storeOnly(afterRestore(&withoutHooks))
 }
 
 // hookDone reports whether the hook's Job has succeeded, or the operation has no such hook.

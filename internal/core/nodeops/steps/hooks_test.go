@@ -21,7 +21,7 @@ func TestClusterThatHasNeverServedRunsNoHooks(t *testing.T) {
 
 	record := steps.Next(*o).State.Record
 	check.EqualIn(t, "the next step", nodeops.StepPrepare, record.Step)
-	check.EqualIn(t, "a hook has begun", false, record.Hooks.Open())
+	check.EqualIn(t, "a hook has begun", false, record.Hooks.InProgress())
 }
 
 func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {

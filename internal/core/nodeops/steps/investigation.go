@@ -20,23 +20,23 @@ func (o *Operation) isSecondAttempt() bool {
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// relevantOutages returns the workload outages that count against the operation. A Conclusive outage always does. In
-// the second attempt of an investigation, only the workloads that failed in the first and recovered without the change
-// can count. In try mode, an undo is cheap, so every outage that could be read counts. Otherwise, only those that the
-// operation may have caused (Blamed) do.
+// relevantOutages returns the workload outages that count against the operation. One that needs no investigation always
+// does. In an investigation's second attempt, other workloads count only if they failed in the first and recovered
+// without the change. In try mode, an undo is cheap, so every outage counts. Later, only those that the operation may
+// have caused do.
 func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
 	return slices.DeleteFunc(slices.Clone(o.Outages), func(outage nodeops.Outage) (irrelevant bool) {
 		switch {
-		case outage.Conclusive():
+		case outage.NeedsNoInvestigation():
 			return false
 		case o.isSecondAttempt() && !record.Trial.Investigation.IsSuspect(outage.Workload):
 			return true
 		case record.Step == nodeops.StepTry && o.canTakeBack():
-			return outage.Unread
+			return outage.Unreadable
 		default:
-			return !outage.Blamed
+			return !outage.MayBeFromOperation
 		}
 	})
 }
@@ -47,7 +47,7 @@ func (o *Operation) relevantOutages() nodeops.Outages {
 func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
 	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
-	onlyApplications := harm.Check == health.CheckWorkloads && !slices.ContainsFunc(o.Outages, nodeops.Outage.Conclusive)
+	onlyApplications := harm.Check == health.CheckWorkloads && !slices.ContainsFunc(o.Outages, nodeops.Outage.NeedsNoInvestigation)
 
 	if record.Step == nodeops.StepTry {
 		investigation.Phase = nodeops.InvestigationUndoing
@@ -82,7 +82,8 @@ func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeop
 	return blameChange(o, s, harm)
 }
 
-// mustCompare reports whether the operation has removed a change under investigation from the node, so that StepCompare is due.
+// mustCompare reports whether the operation has just removed a change under investigation from the node, so that
+// StepCompare must see whether the problem ends.
 func mustCompare(o *Operation, s nodeops.State) bool {
 	trial := &s.History.Trial
 	undone := trial.Investigation.Phase == nodeops.InvestigationUndoing && s.Record.Step == nodeops.StepRecover
@@ -107,11 +108,11 @@ func compareStep(o *Operation) Decision {
 
 	switch decided := o.Verdict.Insisted || o.Verdict.FailedRollouts[s.History.Trial.Rollout]; {
 	case decided, o.superseded():
-		return store(s.End())
+		return storeOnly(s.End())
 	case len(o.Outages) > 0:
-		return store(s.WithMessage("the change is reverted on this node, to see whether these workloads recover without it: %s", namesOf(o.Outages)))
+		return storeOnly(s.WithMessage("the change is reverted on this node, to see whether these workloads recover without it: %s", namesOf(o.Outages)))
 	default:
-		return store(endComparison(o, ""))
+		return storeOnly(endComparison(o, ""))
 	}
 }
 
@@ -122,7 +123,7 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	s := o.State
 	investigation := &s.History.Trial.Investigation
 	investigation.Phase = nodeops.InvestigationUndone
-	investigation.Unexplained = o.Outages.Known().Names()
+	investigation.Unexplained = o.Outages.Readable().Names()
 	unexplained := func(w nodeops.Workload) bool { return slices.Contains(investigation.Unexplained, w.String()) }
 	investigation.Suspects = slices.DeleteFunc(slices.Clone(investigation.Suspects), unexplained)
 
@@ -134,7 +135,7 @@ func endComparison(o *Operation, _ string) nodeops.State {
 		s = withTrialTakenBack(o, s)
 	}
 
-	return s.Awaiting(o.Outages.Known()).End()
+	return s.Awaiting(o.Outages.Readable()).End()
 }
 
 // withSuspects adds the workloads that failed in an investigation's first attempt to those that the second attempt

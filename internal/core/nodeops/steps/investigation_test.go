@@ -43,13 +43,13 @@ func (n *busyNode) failIf(fails bool, outage nodeops.Outage) {
 }
 
 func startingOnNode(w nodeops.Workload) nodeops.Outage {
-	return nodeops.Outage{Workload: w, Blamed: true}
+	return nodeops.Outage{Workload: w, MayBeFromOperation: true}
 }
 
 func downElsewhere(w nodeops.Workload) nodeops.Outage { return nodeops.Outage{Workload: w} }
 
 func cannotStartOnNode(w nodeops.Workload) nodeops.Outage {
-	return nodeops.Outage{Workload: w, Cause: "it is stalled", Blamed: true, Stalled: true}
+	return nodeops.Outage{Workload: w, Cause: "it is stalled", MayBeFromOperation: true, Stalled: true}
 }
 
 // rollOut grants the work until no further attempt is due.
@@ -70,7 +70,7 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 
 	for n.attempt == 0 || (n.attempt < 5 && n.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone) {
 		n.attempt++
-		n.Granted = nodeops.OperationID(work, n.State.History)
+		n.GrantedID = nodeops.OperationID(work, n.State.History)
 		n.run(g)
 	}
 
@@ -225,8 +225,8 @@ func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsI
 		o.Orders.ToInvestigate = "not ready"
 	}
 	nodeWentBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
-	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" } // so no comparison is possible
-	final := func(o *steps.Operation) { o.State.History.Trial.Final = true }      // a repair, which is never taken back
+	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" }  // so no comparison is possible
+	final := func(o *steps.Operation) { o.State.History.Trial.NeverUndone = true } // a repair, which is never taken back
 	otherGoal := func(o *steps.Operation) { o.State.History.Trial.Goal = "other" }
 
 	for name, test := range map[string]struct {
@@ -270,11 +270,11 @@ func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newCanaryNode(kubeletChange)
-			n.State.History.Trial = nodeops.Trial{Goal: test.trialGoal, Time: now, TakenBack: test.takenBack, Contained: true, Investigation: nodeops.Investigation{Phase: test.phase}}
+			n.State.History.Trial = nodeops.Trial{Goal: test.trialGoal, Time: now, TakenBack: test.takenBack, LowRisk: true, Investigation: nodeops.Investigation{Phase: test.phase}}
 
 			trial := steps.Next(n.Operation).State.Record.Trial
 			check.EqualIn(t, name, test.continues, trial.Investigation.Phase == nodeops.InvestigationRepeated)
-			check.EqualIn(t, name+": inherits Contained", false, trial.Contained)
+			check.EqualIn(t, name+": inherits Contained", false, trial.LowRisk)
 		})
 	}
 }

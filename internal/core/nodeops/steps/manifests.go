@@ -19,16 +19,16 @@ import (
 func (o *Operation) PendingSync() nodeops.ManifestSync { return withPendingSync(o).History.Sync }
 
 // withPendingSync updates History.Sync, which lists what must still be done so that the cluster's objects match the
-// node's manifests. Once the node keeps a new config, its changed manifests are to be applied. Talos may create their
-// objects during try mode already, so those are noted (Tried), and are to be reverted if the change is undone.
+// node's manifests. Once the node keeps a new config, its changed manifests are to be applied. Talos may already create
+// their objects in try mode, so those are recorded, and are to be reverted if the change is undone.
 func withPendingSync(o *Operation) nodeops.State {
 	s := o.State
 	record := &s.Record
 	work := &s.Record.Work
-	sync := nodeops.ManifestSync{Since: nodeops.Stamp(o.Now), Introduced: s.History.Trial.Manifests.Since}
+	sync := nodeops.ManifestSync{Since: nodeops.Stamp(o.Now), UndoneChangeBegan: s.History.Trial.Manifests.Since}
 
 	switch {
-	case !work.SyncsManifests(), record.Manifests.Noted == work.Key: // nothing is left to record
+	case !work.SyncsManifests(), record.Manifests.QueuedForWork == work.Key: // nothing is left to record
 	case o.keepsNewConfig(), record.Step == nodeops.StepSync:
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
@@ -36,20 +36,21 @@ func withPendingSync(o *Operation) nodeops.State {
 			sync.Before.Objects = nil
 		}
 
-		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
+		record.Manifests = nodeops.ManifestProgress{QueuedForWork: work.Key}
 		s.History.Sync = sync.Including(s.History.Sync)
 	case o.Proven: // Another node is healthy with the change and needs its objects, so an undo on this node must not revert them.
 	case o.runsNewConfig() && len(o.Manifests.Objects) > 0:
-		record.Manifests.Tried = o.Manifests.Objects
-	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
-		tried := nodeops.Without(record.Manifests.Tried, record.Before.Manifests.Objects)
+		record.Manifests.TriedObjects = o.Manifests.Objects
+	case record.Step == nodeops.StepRecover && len(record.Manifests.TriedObjects) > 0:
+		tried := nodeops.Without(record.Manifests.TriedObjects, record.Before.Manifests.Objects)
 		sync.ToRevert = objectsToRevert(o, &s, tried)
-		record.Manifests.Tried = nil
+		record.Manifests.TriedObjects = nil
 	}
 
+	// Objects that stayed during an investigation are reverted too, once the change has failed or been edited.
 	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] || o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
-		sync.ToRevert = slices.Concat(sync.ToRevert, trial.Manifests.Spared)
-		trial.Manifests.Spared = nil
+		sync.ToRevert = slices.Concat(sync.ToRevert, trial.Manifests.UnrevertedObjects)
+		trial.Manifests.UnrevertedObjects = nil
 	}
 
 	if len(sync.ToRevert) > 0 {
@@ -60,10 +61,10 @@ func withPendingSync(o *Operation) nodeops.State {
 }
 
 // objectsToRevert returns which objects of an undone change to revert now. That is all of them, unless the undo is only
-// the test of an investigation. It then returns none, and stores them in s as Spared, in case the change fails later.
+// the test of an investigation. It then returns none, and records them in s, in case the change fails later.
 func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
 	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
-		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
+		trial.Manifests.UnrevertedObjects = nodeops.Without(objects, o.Manifests.Objects)
 
 		return nil
 	}
@@ -74,34 +75,36 @@ func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef
 // failIfAddedObjectsRemain fails the rollout if the undo for an investigation left objects of the change in the
 // cluster. Callers have seen the problem outlast that undo, so those objects may be its cause.
 func failIfAddedObjectsRemain(s nodeops.State, problem string) nodeops.State {
-	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
+	if trial := &s.History.Trial; len(trial.Manifests.UnrevertedObjects) > 0 {
 		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
 	}
 
 	return s
 }
 
-// syncDue reports whether a pending sync is due outside StepSync. Talos first gets time to render and download.
+// syncDue reports whether pending manifests are to be applied now, outside StepSync, as after an undo or a failed
+// attempt. Talos first gets time to render and download them.
 func syncDue(o *Operation) bool {
 	sync := &o.State.History.Sync
 	if !sync.Pending() || o.Now.Before(sync.Retry) {
 		return false
 	}
 
-	prevented := o.Deleting || o.State.Abort || o.Unreachable != "" || o.Settings.Hold.Blocks()
+	prevented := o.Deleting || o.State.Abort || o.Unreachable != "" || o.Settings.Prohibition.Blocks()
 	rendering := len(sync.Manifests) > 0 && o.Now.Sub(sync.Since) < o.Timing.Settle
 	downloading := len(unchangedDownloads(o)) > 0 && o.Now.Sub(sync.Since) < downloadPeriod
 
 	return configIsSettled(o) && !prevented && !rendering && !downloading
 }
 
-// configIsSettled reports whether the node's config will stay: it is not outdated, under test, or known to have failed.
+// configIsSettled reports whether the node will keep its current config, so that its manifests may be applied: it has
+// been restored by an undo or a take-back, or it is the desired one and has not failed.
 func configIsSettled(o *Operation) bool {
 	switch s := &o.State; s.Record.Step {
 	case nodeops.StepRecover, nodeops.StepRetest:
 		return true
 	case nodeops.StepVerify:
-		return s.Record.Final()
+		return s.Record.NeverUndone()
 	case nodeops.StepEnd:
 		return s.History.Trial.TakenBack || (o.Assessment.InSync && !s.Failed())
 	default:
@@ -112,7 +115,7 @@ func configIsSettled(o *Operation) bool {
 // syncStep applies the changed manifests, once Talos has had time to download those with a new URL.
 func syncStep(o *Operation) Decision {
 	if o.mustYieldToRevert() {
-		return store(o.abandon(o.State))
+		return storeOnly(o.abandon(o.State))
 	}
 
 	if unchanged := unchangedDownloads(o); len(unchanged) > 0 && o.elapsed() < downloadPeriod {
@@ -144,7 +147,8 @@ func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	}
 }
 
-// afterFailedSync schedules the next attempt, with what it needs from this one, which may have updated workloads.
+// afterFailedSync keeps what a failed sync has recorded, because it may have applied some objects. Outside StepSync,
+// which has its own retries, it also schedules the next attempt.
 func afterFailedSync(o *Operation, attempted nodeops.State, problem string) nodeops.State {
 	s := o.State
 	s.Record.Workloads = attempted.Record.Workloads
@@ -180,9 +184,9 @@ func unchangedDownloads(o *Operation) []string {
 	return names
 }
 
-// withManifestWorkloads records the workloads that the manifests update, before the first sync changes them. The
-// operation does not wait for a workload that had no available pod. The first node with the change checks such a
-// workload after its operation instead.
+// withManifestWorkloads records the workloads that the manifests update, once, before the first sync changes them. The
+// operation does not wait for a New workload, which had no available pod. The first node with the change checks such a
+// workload between operations instead.
 func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	recorded := slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests })
 
@@ -198,11 +202,11 @@ func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// manifestTrialOf returns the part of a trial that tracks manifests: that of an earlier stage, or a new one if the work
-// changes manifests. A plain Kubernetes upgrade gets none, so that the failure of a node that it has not reached yet
-// does not take the upgrade back.
+// manifestTrialOf returns the record of a change's manifests: that of its earlier stage, or a new one if the work
+// changes manifests. With it, the failure of any node that was healthy counts against the change. A plain Kubernetes
+// upgrade gets none, so that the failure of a node that it has not reached does not take it back.
 func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
-	earlier.Spared = nil
+	earlier.UnrevertedObjects = nil
 	earlier.RevertedObjects = nodeops.RevertedObjects{}
 
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
@@ -214,7 +218,7 @@ func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier no
 	trial := nodeops.ManifestTrial{Since: cmp.Or(o.Verdict.ManifestsSince[rollout], nodeops.Stamp(o.Now))}
 
 	for machine, orders := range o.Verdict.Orders {
-		if orders.Failing {
+		if orders.NodeHasSymptom {
 			trial.Unhealthy = append(trial.Unhealthy, machine)
 		}
 	}

@@ -19,7 +19,7 @@ var cniObjects, succeeds = []nodeops.ObjectRef{{Kind: "DaemonSet", Name: "cni"}}
 // manifestWorkAt returns an operation that changes the manifest 99-cni, which had cniObjects. Its node has persisted
 // the new config.
 func manifestWorkAt(step nodeops.Step, purpose nodeops.Purpose) *steps.Operation {
-	o := &steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Granted: "id"}
+	o := &steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), GrantedID: "id"}
 	o.Settings.ReadyTimeout = 15 * time.Minute
 	o.Node.Active, o.Node.Persistent = []byte("config"), []byte("config")
 	o.State.Record = nodeops.Record{ID: "id", Step: step, Since: now, Work: nodeops.Work{
@@ -113,7 +113,7 @@ func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifest
 		"deleted":                          {given: []event{func(o *steps.Operation) { o.Deleting = true }}},
 		"aborted":                          {given: []event{aborted}},
 		"unreachable":                      {given: []event{func(o *steps.Operation) { o.Unreachable = "timeout" }}},
-		"locked":                           {given: []event{func(o *steps.Operation) { o.Settings.Hold = nodeops.Queued("locked") }}},
+		"locked":                           {given: []event{func(o *steps.Operation) { o.Settings.Prohibition = nodeops.Queued("locked") }}},
 		"before the retry":                 {given: []event{retryInASecond}},
 		"at the retry":                     {given: []event{retryInASecond, after(time.Second)}, syncs: true},
 		"Talos renders its own":            {given: []event{manifestOfTalos}},
@@ -161,7 +161,7 @@ func TestUndoneTryAppliesNoManifestsAndRevertsItsObjectsUnlessAnotherNodeHasPass
 		proven  bool                 // on another node
 		want    nodeops.ManifestSync // pending after the undo, or zero for none
 	}{
-		"the first node": {objects: cniObjects, want: nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, ToRevert: cniObjects}},
+		"the first node": {objects: cniObjects, want: nodeops.ManifestSync{Since: nodeops.Stamp(now), UndoneChangeBegan: now, ToRevert: cniObjects}},
 		"a later node":   {objects: cniObjects, proven: true},
 		"no objects":     {},
 	} {
@@ -225,9 +225,9 @@ func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 			test.work.Goal = "goal"
 			test.work.Key = "key"
 
-			o := steps.Operation{Now: now, Granted: nodeops.OperationID(test.work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: test.work}}}
+			o := steps.Operation{Now: now, GrantedID: nodeops.OperationID(test.work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: test.work}}}
 			o.State.History.Trial = nodeops.Trial{Goal: "goal", Time: now, Manifests: test.earlier}
-			o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {Failing: true}, "w2": {Urgent: true}}
+			o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {NodeHasSymptom: true}, "w2": {Urgent: true}}
 
 			NewWithT(t).Expect(steps.Next(o).State.Record.Trial.Manifests).To(Equal(test.want), name)
 		})

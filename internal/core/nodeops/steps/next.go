@@ -20,7 +20,7 @@ type Decision struct {
 	Action Action
 }
 
-func store(state nodeops.State) Decision { return Decision{State: state} }
+func storeOnly(state nodeops.State) Decision { return Decision{State: state} }
 
 // RulesOf returns the rules of a step, or the zero value for an unknown one.
 func RulesOf(step nodeops.Step) Rules {
@@ -31,11 +31,11 @@ func RulesOf(step nodeops.Step) Rules {
 	return Rules{}
 }
 
-// Next decides the next step for one Machine.
+// Next decides the next step for one Machine. A pending sync of manifests that is due goes before anything else.
 func Next(o Operation) Decision {
 	previous := o.State.Record
 
-	o.State.History.Replaced = currentReplaced(&o)
+	o.State.History.ReplacedImage = currentReplaced(&o)
 
 	o.State = withPendingSync(&o)
 	if syncDue(&o) {
@@ -48,11 +48,10 @@ func Next(o Operation) Decision {
 	return d
 }
 
-// completeIfEnded updates the history if s ends the operation whose record is previous, and otherwise returns s. If
-// final work, such as a take-back, did not change the node's config, it is postponed with a growing delay, because
-// nothing else would keep it from looping.
+// completeIfEnded updates the history if s ends the operation whose record is previous. If work that is never undone,
+// such as a take-back, has not changed the node's config, it is postponed with a growing delay, or it would loop.
 func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) nodeops.State {
-	s.History.Repull = s.History.Repull || s.Failure.PulledImages()
+	s.History.MustPullAfresh = s.History.MustPullAfresh || s.Failure.PulledImages()
 
 	if previous.ID == "" || s.Running() {
 		return s
@@ -62,26 +61,26 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 	s = s.WatchedFrom(o.Now, work)
 
 	if s.History.Warning != "" {
-		s.History.Warned = nodeops.Stamp(o.Now)
+		s.History.WarnedAt = nodeops.Stamp(o.Now)
 	}
 
-	// History.Changed lets a later revert pass closed gates, because this change may have closed them. A revert without
+	// ConfigChangedAt lets a later revert pass closed gates, because this change may have closed them. A revert without
 	// a reboot does not set it, so that it cannot get a reboot past the gates.
-	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
+	reachedNode := previous.Trial != nil && s.History.AppliedConfig == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
-		s.History.Changed = nodeops.Stamp(o.Now)
+		s.History.ConfigChangedAt = nodeops.Stamp(o.Now)
 	}
 
 	// A change may be applied in several stages. If only a later stage was undone, the node runs the config of the
 	// stage before it. Ichor applied that config too, so it must not count as drift.
-	if before := previous.Before.ConfigHash; reachedNode && before != previous.Trial.Previous && before == nodeops.Hash(o.Node.Active) {
-		s.History.Applied = before
+	if before := previous.Before.ConfigHash; reachedNode && before != previous.Trial.LastGoodConfig && before == nodeops.Hash(o.Node.Active) {
+		s.History.AppliedConfig = before
 	}
 
 	ineffective := nodeops.Hash(o.Node.Active) != work.ConfigHash && s.History.Postponed == nil
-	if previous.Final() && ineffective {
+	if previous.NeverUndone() && ineffective {
 		s = s.WithRetry(work)
-		s.History.Postponed = postponement(work, o.Now.Add(s.History.Retries.Delay(o.Timing.Grace)), "the node did not return to its previous config")
+		s.History.Postponed = postponement(work, o.Now.Add(s.History.Retries.Delay(o.Timing.CallGrace)), "the node did not return to its previous config")
 	}
 
 	return s
@@ -97,25 +96,25 @@ func decide(o *Operation) Decision {
 
 	switch {
 	case o.State.AcceptDisks && o.Node.BootID != "":
-		return store(acceptDisks(o))
+		return storeOnly(acceptDisks(o))
 	case hasMovedVolume(o):
-		return store(withMovedVolumes(o))
+		return storeOnly(withMovedVolumes(o))
 	case !o.State.Running():
 		return decideWhileIdle(o)
 	case o.State.Abort:
-		return store(abort(o))
+		return storeOnly(abort(o))
 	case o.Deleting && rules.Step != nodeops.StepRestore && rules.Step != nodeops.StepAfterHook:
-		return store(o.abandon(o.State)) // Longhorn cannot evict replicas from a drained node
+		return storeOnly(o.abandon(o.State)) // Longhorn cannot evict replicas from a drained node
 	case rules.run == nil:
-		return store(o.State.Stuck("this release of Ichor does not know the step; restore the release that started the operation"))
+		return storeOnly(o.State.Stuck("this release of Ichor does not know the step; restore the release that started the operation"))
 	case rules.Cancelable && isCanceled(o):
-		return store(o.abandon(o.State))
+		return storeOnly(o.abandon(o.State))
 	case managerIsOffline(o):
 		return waitForNetwork(o)
 	case mustGoBack(o):
-		return store(goBack(o, o.State))
+		return storeOnly(goBack(o, o.State))
 	case mustDeferCleanup(o):
-		return store(deferCleanup(o))
+		return storeOnly(deferCleanup(o))
 	default:
 		return restoreDefaultFirst(o, rebootIfRequested(o, enforceDeadline(o, rules.run(o))))
 	}
@@ -133,13 +132,13 @@ func waitForNetwork(o *Operation) Decision {
 	}
 
 	o.State.Record.Healthy = nodeops.Healthy{}
-	o.State.Record.ProbeFailed = time.Time{}
+	o.State.Record.ProbeFailingSince = time.Time{}
 
 	return o.wait("Ichor cannot reach any node; check the network of the computer that it runs on")
 }
 
-// enforceDeadline applies the step's Overdue consequence if d keeps waiting past the deadline. A decision that leaves
-// or restarts the step stands.
+// enforceDeadline returns d, unless d keeps waiting in the step past its deadline. It then applies the step's Overdue
+// consequence, which may end the operation, mark it as stuck, or start a rollback.
 func enforceDeadline(o *Operation, d Decision) Decision {
 	before, after := &o.State.Record, &d.State.Record
 	if after.Step != before.Step || !after.Since.Equal(before.Since) {
@@ -165,7 +164,7 @@ func enforceDeadline(o *Operation, d Decision) Decision {
 	case nodeops.StepRollback:
 		return Decision{overdue, Rollback{}}
 	default:
-		return store(overdue)
+		return storeOnly(overdue)
 	}
 }
 
@@ -189,9 +188,9 @@ func isCanceled(o *Operation) bool {
 	switch {
 	case record.Step == nodeops.StepRecheck && o.rebooted(), !record.Work.Reboots() && o.keepsNewConfig():
 		return false
-	case o.Granted != record.ID, o.Settings.Hold.Blocks():
+	case o.GrantedID != record.ID, o.Settings.Prohibition.Blocks():
 		return true
-	case record.Work.Urgent(): // it is itself the response to the failure in the next case
+	case record.Work.Urgent(): // urgent work is the response to a failure, so the next case must not cancel it
 	case o.Orders.Urgent, record.Trial != nil && o.Verdict.FailedRollouts[record.Trial.Rollout]:
 		return true
 	}

@@ -16,8 +16,8 @@ import (
 // An idle Machine starts an upgrade only with an unused grant from the scheduler for exactly that work. If the node
 // completed this upgrade earlier but runs the old Talos again, Ichor records a failure instead of repeating it.
 func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.T) {
-	grantUsed := func(o *steps.Operation) { o.State.History.Last = o.Granted } // a grant is an entry in the disruption lease
-	upgradedEarlier := func(o *steps.Operation) { o.State.History.Upgraded = upgrade.Goal }
+	grantUsed := func(o *steps.Operation) { o.State.History.LastOperation = o.GrantedID } // a grant is an entry in the disruption lease
+	upgradedEarlier := func(o *steps.Operation) { o.State.History.LastUpgrade = upgrade.Goal }
 	runsTarget := func(o *steps.Operation) { o.Assessment.Current = target }
 
 	transitions{
@@ -150,7 +150,7 @@ func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 
 	record := steps.Next(*o).State.Record
 	check.Equal(t, nodeops.StepDrain, record.Step)
-	check.EqualIn(t, "the baseline", nil, record.Storage)
+	check.EqualIn(t, "the baseline", nil, record.StorageBaseline)
 }
 
 func TestOverdueDrainReportsTheLastRejectedEviction(t *testing.T) {
@@ -179,7 +179,7 @@ func TestTalosReadinessSufficesAsHealthCheckOnlyForAWorkerThatRestartsNothing(t 
 // A gate, a condition that operations wait for, may have been closed by such a change. The operation ends now, unless a
 // workload is down.
 func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *testing.T) {
-	reachedNode := func(o *steps.Operation) { o.State.History.Applied = kubeletChange.ConfigHash }
+	reachedNode := func(o *steps.Operation) { o.State.History.AppliedConfig = kubeletChange.ConfigHash }
 	revert := purpose(nodeops.PurposeRevert)
 
 	for name, test := range map[string]struct {
@@ -193,7 +193,7 @@ func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *t
 		"a revert with a reboot": {events: []event{reachedNode, revert, impact(nodeops.ImpactReboot)}, recorded: now},
 	} {
 		t.Run(name, func(t *testing.T) {
-			check.EqualIn(t, name, test.recorded, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
+			check.EqualIn(t, name, test.recorded, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.ConfigChangedAt)
 		})
 	}
 }
@@ -230,7 +230,7 @@ func TestFailedConfigStopsGrantedWorkUnlessItIsCorrectedInsistedOnOrRepaired(t *
 
 func TestIdleMachineRemembersItsLastOperation(t *testing.T) {
 	o := upgradeAt(idle, withoutLease)
-	o.State.History.Last = "earlier"
+	o.State.History.LastOperation = "earlier"
 
 	check.Equal(t, steps.Decision{State: o.State}, steps.Next(*o))
 }
@@ -240,11 +240,11 @@ func TestStartOfAnUpgradeRecordsTheNodeAndForgetsTheLastUpgrade(t *testing.T) {
 		t.Run(notReady, func(t *testing.T) {
 			o := upgradeAt(idle)
 			o.Node.NotReady = notReady
-			o.State.History.Upgraded = "earlier"
+			o.State.History.LastUpgrade = "earlier"
 
 			s := steps.Next(*o).State
 			check.Equal(t, nodeops.Before{System: before, BootID: o.Node.BootID, Ready: ready}, s.Record.Before)
-			check.EqualIn(t, "the last upgrade", "", s.History.Upgraded)
+			check.EqualIn(t, "the last upgrade", "", s.History.LastUpgrade)
 		})
 	}
 }
@@ -265,7 +265,7 @@ func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsNeverTakenBack(t *testing.T)
 
 			record := steps.Next(*o).State.Record
 			check.EqualIn(t, name+": probed", test.probed, len(record.Work.Probes) > 0)
-			check.EqualIn(t, name+": final", test.final, record.Final())
+			check.EqualIn(t, name+": final", test.final, record.NeverUndone())
 		})
 	}
 }

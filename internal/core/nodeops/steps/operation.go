@@ -23,8 +23,8 @@ type Operation struct {
 	ExternalManager bool
 	State           nodeops.State
 
-	// Granted is the operation ID of the Machine's lease entry, or empty.
-	Granted string
+	// GrantedID is the operation ID of the Machine's lease entry, or empty.
+	GrantedID string
 
 	// Deleting is true if this Machine is being deleted, and DeletionWaits if another one needs the lease.
 	Deleting, DeletionWaits bool
@@ -158,7 +158,7 @@ func (o *Operation) Reads() Reads {
 	}
 }
 
-// Needs returns the facts that some Reads stand for.
+// Needs returns the facts of the safety check that the executor must read for the given Reads.
 func (o *Operation) Needs(reads Reads) (facts []safety.Fact) {
 	if reads.Has(ReadsRules) {
 		facts = safety.Needs(o.Disruption.ControlPlane, &o.State.Record.Work)
@@ -219,13 +219,13 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	return advances || (actionIs[Drain](decision.Action) && evictsPods)
 }
 
-// Disrupts reports whether the decision's action rests on the safety rules, and so needs recent facts.
+// Disrupts reports whether the decision's action disrupts the node, so that the safety check behind it must be recent.
 func (o *Operation) Disrupts(decision Decision, evictsPods bool) bool {
 	switch any(decision.Action).(type) {
 	case Install, Reboot, RebootAgain, Rollback, Try, MoveVIP, Revert:
 		return true
 	case Drain:
-		return evictsPods && o.State.Record.Step == nodeops.StepStopStorage
+		return evictsPods && o.State.Record.Step == nodeops.StepStopStorage // evicting Longhorn's pods takes replicas offline
 	default:
 		return false
 	}
@@ -262,5 +262,5 @@ func (o *Operation) superseded() bool {
 }
 
 func (o *Operation) wait(format string, args ...any) Decision {
-	return store(o.State.WithMessage(format, args...))
+	return storeOnly(o.State.WithMessage(format, args...))
 }

@@ -21,11 +21,11 @@ func TestDeletedNodeIsRegisteredAgainOrLeftOnceItHasNoPods(t *testing.T) {
 	missing := func(restarts int) event {
 		return func(o *steps.Operation) {
 			o.NodeMissing = true
-			o.State.Record.Registrations = restarts
+			o.State.Record.RestartsToRegister = restarts
 		}
 	}
 	unregistered := all(upgraded, reports(health.Check{Name: "Node", Problem: "no Node", Unregistered: true}), twoMinutesLater)
-	neverHadOne := func(o *steps.Operation) { o.State.Record.Before.Failing = []string{"Node"} }
+	neverHadOne := func(o *steps.Operation) { o.State.Record.Before.FailingChecks = []string{"Node"} }
 
 	transitions{
 		"at once":                  {from: "Drain", given: missing(0), to: "Drain", calls: steps.RestartKubelet{}, message: "restarting the kubelet"},

@@ -29,7 +29,7 @@ func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var awaitsStableHealth, readsWorkloads bool
 
-			test.work.Contained = test.contained
+			test.work.LowRisk = test.contained
 
 			n := newCanaryNode(test.work, passes)
 			n.Proven = test.provenAnywhere
@@ -43,7 +43,7 @@ func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 			check.EqualIn(t, name+": waits for stable health", test.awaitsStableHealth, awaitsStableHealth)
 			check.EqualIn(t, name+": runs the canary", test.checksCanaryAndWorkloads, n.canaryRuns > 0)
 			check.EqualIn(t, name+": checks workloads", test.checksCanaryAndWorkloads, readsWorkloads)
-			check.EqualIn(t, name+": contained", test.contained, n.State.History.Trial.Contained)
+			check.EqualIn(t, name+": contained", test.contained, n.State.History.Trial.LowRisk)
 		})
 	}
 }

@@ -24,17 +24,17 @@ func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.Going
 // installStep waits for an installer whose output stream was lost, as after a restart of the manager. It never repeats
 // the install, which could delete the image to roll back to. The version after the reboot shows whether it succeeded.
 func installStep(o *Operation) Decision {
-	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
+	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.CallGrace
 
 	switch {
 	case o.rebooted():
-		return store(afterBooting(o, afterInstall(o, o.State, resultUnknown)))
+		return storeOnly(afterBooting(o, afterInstall(o, o.State, resultUnknown)))
 	case installerEnded:
-		return store(afterInstall(o, o.State, resultUnknown))
+		return storeOnly(afterInstall(o, o.State, resultUnknown))
 	case o.elapsed() > o.Settings.ReadyTimeout:
 		return o.wait("the installer has not ended after %s", o.Settings.ReadyTimeout)
 	default:
-		return store(o.State) // a write would conflict with the manager that may still hold the stream
+		return storeOnly(o.State) // no message: a write would conflict with the call that may still be running
 	}
 }
 
@@ -42,9 +42,9 @@ func installStep(o *Operation) Decision {
 func recheckStep(o *Operation) Decision {
 	switch {
 	case o.rebooted():
-		return store(afterBooting(o, o.State))
+		return storeOnly(afterBooting(o, o.State))
 	case o.Uncordoned:
-		return store(o.State.At(nodeops.StepDrain, o.Now)) // for example, the user uncordoned the node during a pause
+		return storeOnly(o.State.At(nodeops.StepDrain, o.Now)) // for example, the user uncordoned the node during a pause
 	case o.whyUnsafe() != "":
 		return awaitSafety(o)
 	default:
@@ -55,43 +55,43 @@ func recheckStep(o *Operation) Decision {
 // rebootStep waits for a new boot ID. If the node shows no sign of a reboot, it has the reboot requested again, a few times.
 func rebootStep(o *Operation) Decision {
 	s := o.State
-	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
+	callLost := o.stillUp() && o.elapsed() > o.Timing.CallGrace
 
 	switch {
 	case o.rebooted():
-		return store(afterBooting(o, s))
+		return storeOnly(afterBooting(o, s))
 	case !callLost:
-		return store(s)
-	case s.Record.LostCalls == maxLostCalls:
-		return store(o.fail("%s", prose.WithCause("the node ignored repeated requests to reboot", s.Record.Message)))
+		return storeOnly(s)
+	case s.Record.IgnoredReboots == maxLostCalls:
+		return storeOnly(o.fail("%s", prose.WithCause("the node ignored repeated requests to reboot", s.Record.Message)))
 	}
 
-	s.Record.LostCalls++
+	s.Record.IgnoredReboots++
 
 	if s.Record.Work.Urgent() {
-		return store(s.At(nodeops.StepRevert, o.Now))
+		return storeOnly(s.At(nodeops.StepRevert, o.Now))
 	}
 
-	return store(s.At(nodeops.StepRecheck, o.Now))
+	return storeOnly(s.At(nodeops.StepRecheck, o.Now))
 }
 
 // afterBooting records that the node has rebooted, and goes on to check it.
 func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 	if installed := s.History.InstalledUpgrade; installed != nil {
-		s.Record.Unconfirmed = installed.Unconfirmed
+		s.Record.InstallUnconfirmed = installed.Unconfirmed
 		s.History.InstalledUpgrade = nil
 
-		// After a failed install, a pending reboot request may be what caused this boot, so the request counts as served.
+		// After a failed install, this boot may be the one that the user has requested, so that request is handled.
 		if installed.Failed && o.rebootRequested() {
-			s.History.Rebooted = o.Assessment.Goals[nodeops.KindReboot]
+			s.History.HandledRebootRequest = o.Assessment.Goals[nodeops.KindReboot]
 		}
 	}
 
 	switch work := &s.Record.Work; work.Kind {
 	case nodeops.KindReboot:
-		s.History.Rebooted = work.Goal
+		s.History.HandledRebootRequest = work.Goal
 	case nodeops.KindConfig:
-		s.History.Booted = work.Key
+		s.History.LastConfigReboot = work.Key
 	case nodeops.KindUpgrade:
 	}
 

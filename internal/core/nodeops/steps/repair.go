@@ -28,14 +28,14 @@ func (o *Operation) repairHint() string {
 	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
-// bootTimeout shortens the wait for a rebooted node if waiting cannot help. If a service has failed for good, it
-// returns -1, which is overdue at once. It returns a short timeout if etcd crashes. So it does while the Kubernetes API
-// is down, if the node's clock is not in sync or the user's repair (a change or a reboot) waits for this operation.
+// bootTimeout shortens the timeout for a rebooted node where waiting cannot help. A service that has failed for good
+// makes it negative, and so overdue at once. It is short if etcd crashes. While the Kubernetes API is down, it is also
+// short if the node's clock is not in sync, or the user's repair waits for this operation.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		verifiesNewState := o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
 
-		return check.GivenUp || (check.Ended && verifiesNewState)
+		return check.GivenUp || (check.PodRejected && verifiesNewState)
 	}
 	etcdCrashes := func(check health.Check) bool {
 		return check.Name == health.CheckEtcd && check.Severity == health.Crashing
@@ -71,7 +71,7 @@ func (o *Operation) nextWorkMayRepair() bool {
 func (o *Operation) rebootRequested() bool {
 	request := o.Assessment.Goals[nodeops.KindReboot]
 
-	return request != "" && request != o.State.History.Rebooted
+	return request != "" && request != o.State.History.HandledRebootRequest
 }
 
 // rebootIfRequested replaces the decision to stay stuck after a boot with the reboot that the user has requested.
@@ -81,8 +81,8 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 		return d
 	}
 
-	if blocker := cmp.Or(o.Settings.Hold, o.Disruption.CheckRepair()); blocker.Blocks() {
-		return store(s.WithMessage("the requested reboot is blocked: %s", blocker.Message))
+	if blocker := cmp.Or(o.Settings.Prohibition, o.Disruption.CheckRepair()); blocker.Blocks() {
+		return storeOnly(s.WithMessage("the requested reboot is blocked: %s", blocker.Message))
 	}
 
 	s.Record.Before.BootID = o.Node.BootID
@@ -91,25 +91,25 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 }
 
 // rebootAgainStep waits for the reboot that the user requested for a stuck node, and then checks the node again. If the
-// node does not reboot, the step moves on without marking the request as served, so that it is tried again later.
+// node does not reboot, the step moves on without recording the request as handled, so that it is retried later.
 func rebootAgainStep(o *Operation) Decision {
 	s := o.State
-	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
+	callLost := o.stillUp() && o.elapsed() > o.Timing.CallGrace
 
 	switch {
 	case o.whyUnknown() != "":
-		return store(s)
+		return storeOnly(s)
 	case o.rebooted():
-		s.History.Rebooted = o.Assessment.Goals[nodeops.KindReboot]
+		s.History.HandledRebootRequest = o.Assessment.Goals[nodeops.KindReboot]
 	case !callLost:
-		return store(s)
+		return storeOnly(s)
 	}
 
 	if rolledBack := s.Record.Work.Kind == nodeops.KindUpgrade && o.Node.System == s.Record.Before.System; rolledBack {
-		return store(s.At(nodeops.StepRecover, o.Now))
+		return storeOnly(s.At(nodeops.StepRecover, o.Now))
 	}
 
-	return store(s.At(nodeops.StepVerify, o.Now))
+	return storeOnly(s.At(nodeops.StepVerify, o.Now))
 }
 
 // mustDeferCleanup reports whether the uncordon or the after-reboot hook must be left for later. Both need the
@@ -120,15 +120,15 @@ func mustDeferCleanup(o *Operation) bool {
 	needsRepair := o.Disruption.ControlPlane && o.Node.NotReady != ""
 	repairWaits := needsRepair && o.nextWorkMayRepair() && !o.Assessment.Work.GoesBack()
 
-	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.Cleanup || repairWaits)
+	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.CleanupOnly || repairWaits)
 }
 
-// deferCleanup ends the operation, and keeps what StepRestore and the after-reboot hook need, such as the Jobs' ID.
+// deferCleanup ends the operation, and stores a reduced record from which the uncordon and the hook can run later.
 func deferCleanup(o *Operation) nodeops.State {
 	s := o.State
 	s.Record.Verified = false
 	s.History.DeferredCleanup = &nodeops.Record{
-		ID: s.Record.ID, Cleanup: true, Cordoned: true,
+		ID: s.Record.ID, CleanupOnly: true, Cordoned: true,
 		Work:     nodeops.Work{Kind: s.Record.Work.Kind, Impact: nodeops.ImpactReboot, Summary: "return the node to service"},
 		Evicting: s.Record.Evicting, StorageNamespace: s.Record.StorageNamespace, Hooks: s.Record.Hooks,
 	}

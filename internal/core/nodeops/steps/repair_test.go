@@ -25,7 +25,7 @@ func nextIs(kind nodeops.Kind, p nodeops.Purpose) event {
 func TestNodeThatIsStuckAfterItsBootRebootsOnRequestOrGivesWayToAChange(t *testing.T) {
 	// A node that was not ready before its upgrade is not rolled back.
 	unready := all(upgraded, nodeNotReady, func(o *steps.Operation) { o.State.Record.Before.Ready = false })
-	podEnded := all(upgraded, reports(health.Check{Name: "pod", Problem: "it has ended", Ended: true}), after(time.Second))
+	podEnded := all(upgraded, reports(health.Check{Name: "pod", Problem: "it has ended", PodRejected: true}), after(time.Second))
 
 	transitions{
 		"it may still become ready":   {from: "Verify", given: all(unready, rebootWanted), to: "Verify"},
@@ -73,8 +73,8 @@ func TestCleanupIsDeferredOnlyWhileTheAPIIsDownAndHoldsUpAnAbortOrARepair(t *tes
 	}
 
 	owed := func(o *steps.Operation) {
-		o.Granted = ""
-		o.State.History.DeferredCleanup = &nodeops.Record{ID: "id", Cleanup: true}
+		o.GrantedID = ""
+		o.State.History.DeferredCleanup = &nodeops.Record{ID: "id", CleanupOnly: true}
 	}
 
 	transitions{
@@ -109,5 +109,5 @@ func TestInstalledUpgradeIsRememberedUntilTheNodeIsSeenToHaveRebooted(t *testing
 }
 
 func TestFailedUpgradeHasItsImagesPulledAgain(t *testing.T) {
-	NewWithT(t).Expect(steps.Next(*upgradeAt(nodeops.StepDrain, aborted)).State.History.Repull).To(BeTrue())
+	NewWithT(t).Expect(steps.Next(*upgradeAt(nodeops.StepDrain, aborted)).State.History.MustPullAfresh).To(BeTrue())
 }

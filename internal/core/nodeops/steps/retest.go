@@ -42,10 +42,10 @@ func wentBack(o *Operation, s *nodeops.State) bool {
 		return o.Node.Active != nil && !o.runsNewConfig()
 	}
 
-	return o.Assessment.TakenBack || nodeops.Hash(o.Node.Active) == cmp.Or(s.Record.Trial, &s.History.Trial).Previous
+	return o.Assessment.TakenBack || nodeops.Hash(o.Node.Active) == cmp.Or(s.Record.Trial, &s.History.Trial).LastGoodConfig
 }
 
-// startRetest starts to repeat the check that the change failed, together with the checks that every node gets.
+// startRetest enters StepRetest, which repeats the probe, canary check or workload check that the change failed.
 func startRetest(o *Operation, s nodeops.State) nodeops.State {
 	s.Failure.Retest = nodeops.Retest{}
 	s.Record.Work.Probes = nil
@@ -64,7 +64,8 @@ func startRetest(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRetest, o.Now)
 }
 
-// retestStep finds out whether the check that the change failed passes without it.
+// retestStep repeats the check that a change failed, now that the change is undone, so that the plan can say whether
+// the node has recovered. It waits while anything still fails, and ends without a result if that no longer matters.
 func retestStep(o *Operation) Decision {
 	s := o.State
 	noLongerNeeded := !s.Failed() || o.superseded() || o.Verdict.Insisted
@@ -72,17 +73,17 @@ func retestStep(o *Operation) Decision {
 
 	switch problem := remainingProblem(o); {
 	case noLongerNeeded, canaryDisabled, o.mustYieldToRevert():
-		return store(s.End())
+		return storeOnly(s.End())
 	case problem != "":
-		s.Record.Workloads = o.Outages.Workloads() // in a busy cluster, they are seldom all available at once
+		s.Record.Workloads = o.Outages.Workloads() // drop those that have recovered: all are seldom available at the same time
 
-		return store(s.WithMessage("%s", problem))
-	case o.Health.Skipped() != "":
-		return store(endRetest(s, "the check could not be repeated: "+o.Health.Skipped()))
+		return storeOnly(s.WithMessage("%s", problem))
+	case o.Health.Skipped() != "": // the probe could not run
+		return storeOnly(endRetest(s, "the check could not be repeated: "+o.Health.Skipped()))
 	case s.Record.Canary.Wanted():
 		return repeatCanary(o, evaluateRetest)
 	default:
-		return store(endRetest(s, ""))
+		return storeOnly(endRetest(s, ""))
 	}
 }
 

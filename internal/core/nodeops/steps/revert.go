@@ -21,7 +21,7 @@ func revertStep(o *Operation) Decision {
 
 	switch unsafe := o.whyUnsafe(); {
 	case o.keepsNewConfig():
-		return store(o.State.At(nodeops.StepRecover, o.Now))
+		return storeOnly(o.State.At(nodeops.StepRecover, o.Now))
 	case unsafe != "":
 		return o.wait("%s", unsafe)
 	}
@@ -41,13 +41,14 @@ func revertStep(o *Operation) Decision {
 }
 
 // goBack replaces the running work with the revert or take-back that the node needs. A drained node does that within
-// this operation, and stays drained. On any other node, the operation ends, and the scheduler grants the new work.
+// this operation, as urgent work, and stays drained. On any other node, the operation ends, and the scheduler starts a
+// new one.
 func goBack(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Verified = false
-	s.Record.Passed = false
+	s.Record.PassedNodeChecks = false
 	s.Record.Canary = nodeops.CanaryRecord{}
 
-	if !s.Record.Cordons() || o.Settings.Hold.Blocks() {
+	if !s.Record.Cordons() || o.Settings.Prohibition.Blocks() {
 		return o.abandon(s)
 	}
 
@@ -59,7 +60,7 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Trial = trialOf(o, work)
 	s.Record.Cordoned = true
 	s.Record.Harm = nodeops.Harm{}
-	s.Record.LostCalls = 0
+	s.Record.IgnoredReboots = 0
 
 	return s.At(nodeops.StepRevert, o.Now)
 }
@@ -70,7 +71,7 @@ func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
 	urgentRevert := next.Reverts() && o.Orders.Urgent
-	due := (next.TakesBack() || urgentRevert) && !record.Cleanup
+	due := (next.TakesBack() || urgentRevert) && !record.CleanupOnly
 
 	switch record.Step {
 	case nodeops.StepRecover:
@@ -78,16 +79,17 @@ func mustGoBack(o *Operation) bool {
 	case nodeops.StepVerify:
 		return due && next.Key != record.Work.Key
 	case nodeops.StepRestore, nodeops.StepAfterHook:
-		justTried := record.Work.Urgent() && next.Key == record.Work.Key && o.elapsed() < o.Timing.Backoff
+		justTried := record.Work.Urgent() && next.Key == record.Work.Key && o.elapsed() < o.Timing.RetryDelay
 		urgentlyDue := due && o.Orders.Urgent
 
-		return urgentlyDue && !justTried && !o.Settings.Hold.Blocks()
+		return urgentlyDue && !justTried && !o.Settings.Prohibition.Blocks()
 	default:
 		return false
 	}
 }
 
-// mustYieldToRevert reports whether a step that follows the uncordon should end, because the node has to go back.
+// mustYieldToRevert reports whether a step that only waits should end, because a take-back or a needed revert is
+// pending.
 func (o *Operation) mustYieldToRevert() bool {
 	next := &o.Assessment.Work
 	mustRevert := next.Reverts() && (o.Orders.Urgent || o.State.Record.Stuck)
@@ -101,14 +103,14 @@ func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
 	if trial := &s.History.Trial; s.Record.Work.Reverts() {
-		trial.Repaired = trial.Repaired || slices.ContainsFunc(trial.Failing, func(name string) bool { return slices.Contains(own, name) })
+		trial.Repaired = trial.Repaired || slices.ContainsFunc(trial.PriorSymptoms, func(name string) bool { return slices.Contains(own, name) })
 	}
 
 	return s
 }
 
-// TakesBack reports whether the node's last change is to be taken back. It also checks the current trial, because the
-// orders may predate that trial.
+// TakesBack reports whether the node's last change is to be taken back. The scheduler's orders may predate that change,
+// so the verdict on the change itself must agree.
 func (o *Operation) TakesBack() bool {
 	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
 }
@@ -119,12 +121,12 @@ func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	trial := d.State.Record.Trial
 	appliesConfig := actionIs[Try](d.Action) || actionIs[Reboot](d.Action)
 
-	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
+	return appliesConfig && trial != nil && !trial.NeverUndone && trial.LastGoodConfig == nodeops.Hash(o.Node.Active)
 }
 
 // canTakeBack reports whether the running work has a trial that is not final, and that the user does not insist on.
 func (o *Operation) canTakeBack() bool {
-	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
+	return o.State.Record.Trial != nil && !o.State.Record.NeverUndone() && !o.Verdict.Insisted
 }
 
 // blameChange stops the rollout of the running work. If the change can be taken back, it marks the rollout as failed,
@@ -138,7 +140,8 @@ func blameChange(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State
 	return s
 }
 
-// withFailedCheck stops the rollout of the running work, and records what StepRetest is to repeat.
+// withFailedCheck stops the rollout of the running work. It records the first check that failed, for StepRetest to
+// repeat.
 func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, harm.Problem)
 	if s.Failure.Check != "" {
@@ -158,8 +161,8 @@ func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.S
 // with that change, because they would let other nodes get it with fewer checks.
 func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
-	s.History.Trial.Stays = o.Assessment.Irreversible
-	s.History.Repull = s.History.Repull || s.History.Trial.IntroducedImages // The change may have failed on another node.
+	s.History.Trial.Irreversible = o.Assessment.Irreversible
+	s.History.MustPullAfresh = s.History.MustPullAfresh || s.History.Trial.IntroducedImages // The change may have failed on another node.
 	s.History.Canary = ""
 	s.History.Warning = ""
 	s.History.Verified = maps.Clone(s.History.Verified)

@@ -47,7 +47,7 @@ func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing
 	for proven, want := range map[bool][]string{false: {health.ProbeResolver, health.ProbeImagePull}, true: {health.ProbeResolver}} {
 		t.Run(fmt.Sprint(proven), func(t *testing.T) {
 			work := nodeops.Work{Kind: nodeops.KindConfig, Key: "k", Impact: nodeops.ImpactNetwork, Probes: []string{health.ProbeResolver, health.ProbeImagePull}}
-			o := steps.Operation{Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
+			o := steps.Operation{Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}}, GrantedID: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
 
 			check.Equal(t, want, steps.Next(o).State.Record.Work.Probes)
 		})
@@ -60,7 +60,7 @@ func TestCARotationIsNotRecordedAsAChangeThatCanBeTakenBack(t *testing.T) {
 
 	got := steps.Next(steps.Operation{
 		Now: now, Timing: nodeops.DefaultTiming(), State: nodeops.State{History: nodeops.History{Trial: earlier}},
-		Granted: nodeops.OperationID(work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}},
+		GrantedID: nodeops.OperationID(work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}},
 	}).State
 
 	check.Equal(t, nodeops.StepTry, got.Record.Step)
@@ -119,7 +119,7 @@ func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), stayedHealthy)
-			o.State.History.Trial.Failing = []string{test.symptom}
+			o.State.History.Trial.PriorSymptoms = []string{test.symptom}
 
 			check.EqualIn(t, name, test.repaired, steps.Next(*o).State.History.Trial.Repaired)
 		})

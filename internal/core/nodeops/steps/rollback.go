@@ -29,21 +29,22 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && record.Step == nodeops.StepVerify
 }
 
+// rollbackStep waits for the node to boot its previous image.
 func rollbackStep(o *Operation) Decision {
 	if o.rebooted() {
-		// The reboot shows that the call has switched the default entry, unless the user may have rebooted a stuck node.
+		// The reboot shows that Talos has switched the default boot entry, unless the user may have rebooted a stuck node.
 		if !o.State.Record.Stuck {
-			o.State.History.Replaced = nodeops.Replaced{}
+			o.State.History.ReplacedImage = nodeops.ReplacedImage{} // nothing is left to check
 		}
 
-		return store(o.State.At(nodeops.StepRecover, o.Now))
+		return storeOnly(o.State.At(nodeops.StepRecover, o.Now))
 	}
 
-	return store(o.State)
+	return storeOnly(o.State)
 }
 
-// rollbackObstacle returns "" if the work is an upgrade that can be rolled back now. If not, it returns advice for the
-// user, the reason, or both.
+// rollbackObstacle returns "" if a failed upgrade can be rolled back now: the node was ready before, runs the new
+// image, is known to be unhealthy, and etcd would survive. Otherwise, it returns the reason or advice for the user.
 func rollbackObstacle(o *Operation) string {
 	record := &o.State.Record
 	upgraded := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
@@ -119,26 +120,26 @@ func (o *Operation) RecordsEtcd() bool {
 // ReadsDefaultEntry reports whether the executor must read the node's default boot entry: the node has booted the image
 // that an upgrade was to replace, and the entry has not been read in this boot.
 func (o *Operation) ReadsDefaultEntry() bool {
-	replaced := &o.State.History.Replaced
+	replaced := &o.State.History.ReplacedImage
 
 	return o.Node.BootID != "" && o.Node.System == replaced.System && o.Node.BootID != replaced.BootID
 }
 
-// currentReplaced returns History.Replaced, updated with what the node shows now. That record names the image that the
-// last upgrade was to replace. It is cleared once the default boot entry is known to be right. Its NotDefault is set if
-// the node runs the old image but would boot the new one.
-func currentReplaced(o *Operation) nodeops.Replaced {
-	replaced := o.State.History.Replaced
+// currentReplaced updates the record of the image that the last upgrade was to replace, from what the node shows now.
+// The record is cleared once the default boot entry is known to be right. NotDefault is set if the node runs the old
+// image but would boot the new one, as after a choice in the boot menu.
+func currentReplaced(o *Operation) nodeops.ReplacedImage {
+	replaced := o.State.History.ReplacedImage
 
 	switch {
 	case o.Node.BootID == "": // the node is unreachable
 	case o.Node.System != replaced.System && !o.Node.UKI:
-		return nodeops.Replaced{} // The new image boots. With GRUB, a later talosctl rollback would be mistaken for a choice in the boot menu.
+		return nodeops.ReplacedImage{} // the new image runs, and GRUB's default cannot be read, so stop tracking it
 	case o.Node.System != replaced.System:
 		replaced.NotDefault = false
 	case !o.ReadsDefaultEntry(), o.DefaultEntry == nodeops.DefaultUnread: // nothing new is known
 	case o.DefaultEntry == nodeops.DefaultIsRunning:
-		return nodeops.Replaced{}
+		return nodeops.ReplacedImage{}
 	default:
 		replaced.BootID = o.Node.BootID
 		replaced.NotDefault = replaced.NotDefault || o.DefaultEntry == nodeops.DefaultIsOther
@@ -151,7 +152,7 @@ func currentReplaced(o *Operation) nodeops.Replaced {
 // entry. The scheduler grants the original work again afterwards.
 func restoreDefaultFirst(o *Operation, d Decision) Decision {
 	usesDefault := actionIs[Install](d.Action) || actionIs[Reboot](d.Action) || actionIs[RebootAgain](d.Action)
-	if !usesDefault || !o.State.History.Replaced.NotDefault {
+	if !usesDefault || !o.State.History.ReplacedImage.NotDefault {
 		return d
 	}
 
@@ -174,23 +175,23 @@ func handleWrongImage(o *Operation) Decision {
 	switch {
 	case o.ReadsDefaultEntry():
 		return o.wait("waiting to read the node's default boot entry")
-	case s.History.Replaced.NotDefault:
+	case s.History.ReplacedImage.NotDefault:
 		s = s.WithFailure("the node did not start with Talos %s, and was booted from its previous entry; check the node's console for the cause", target)
 
-		if !o.Settings.Hold.Blocks() && !o.Disruption.CheckEtcd().Blocks() {
+		if !o.Settings.Prohibition.Blocks() && !o.Disruption.CheckEtcd().Blocks() {
 			return startRollback(o, s)
 		}
-	case !s.Record.Unconfirmed:
+	case !s.Record.InstallUnconfirmed:
 		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log%s", o.Node.System, target, adviceIfDefaultUnknown(o))
 	}
 
-	return store(s.At(nodeops.StepRecover, o.Now))
+	return storeOnly(s.At(nodeops.StepRecover, o.Now))
 }
 
 // adviceIfDefaultUnknown returns a sentence to append if Ichor could not tell whether the running, old image is the
 // default boot entry, or else "".
 func adviceIfDefaultUnknown(o *Operation) string {
-	if o.State.History.Replaced == (nodeops.Replaced{}) {
+	if o.State.History.ReplacedImage == (nodeops.ReplacedImage{}) {
 		return ""
 	}
 
@@ -198,6 +199,8 @@ func adviceIfDefaultUnknown(o *Operation) string {
 		prose.Talosctl(o.Node.Address, "rollback") + ". In any other case, that command switches to Talos " + o.State.Record.Work.Target.String() + " again"
 }
 
+// consoleHint returns the advice for an unreachable node. During an upgrade, that includes how to boot the previous
+// image.
 func consoleHint(o *Operation) string {
 	const powerCycle = "Check its console, and power-cycle it"
 

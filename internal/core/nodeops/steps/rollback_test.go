@@ -82,8 +82,8 @@ func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
 	stuck := all(newImageNeverReady, ownAndPeerEtcd(down, up, up)) // no rollback, because the old etcd may not read the data
 	rebootRequested := func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindReboot] = "request" }
-	served := func(o *steps.Operation) { o.State.History.Rebooted = "request" }
-	locked := func(o *steps.Operation) { o.Settings.Hold = nodeops.Blocked("Locked", "it is locked") }
+	served := func(o *steps.Operation) { o.State.History.HandledRebootRequest = "request" }
+	locked := func(o *steps.Operation) { o.Settings.Prohibition = nodeops.Blocked("Locked", "it is locked") }
 	newInstaller := func(o *steps.Operation) {
 		o.Assessment.Work = nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeInstallerImage}
 	}
@@ -102,5 +102,5 @@ func TestBootAfterAFailedInstallerServesARequestedReboot(t *testing.T) {
 	o.State.History.InstalledUpgrade.Failed = true
 	o.Assessment.Goals[nodeops.KindReboot] = "request"
 
-	check.EqualIn(t, "the served request", "request", steps.Next(*o).State.History.Rebooted)
+	check.EqualIn(t, "the served request", "request", steps.Next(*o).State.History.HandledRebootRequest)
 }

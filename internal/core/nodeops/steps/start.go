@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// refreshedState returns the state of an idle Machine, with its failure and its trial brought up to date.
+// refreshedState brings the state of an idle Machine up to date. It clears a failure that the user has edited away or
+// insists on, records a failure if the node has left its upgraded image, and drops what has expired.
 func refreshedState(o *Operation) nodeops.State {
 	s := withKnownVolumes(o, o.State)
 	s.Abort = false
@@ -23,11 +24,11 @@ func refreshedState(o *Operation) nodeops.State {
 
 	if rolledBackLater(o) {
 		message := "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()
-		s.Failure = nodeops.Failure{Kind: nodeops.KindUpgrade, Goal: s.History.Upgraded, Message: message}
-		s.History.Upgraded = ""
+		s.Failure = nodeops.Failure{Kind: nodeops.KindUpgrade, Goal: s.History.LastUpgrade, Message: message}
+		s.History.LastUpgrade = ""
 	}
 
-	if o.Node.BootID != "" && !o.upgradeInstalled() {
+	if reachable := o.Node.BootID != ""; reachable && !o.upgradeInstalled() {
 		s.History.InstalledUpgrade = nil
 	}
 
@@ -42,7 +43,7 @@ func refreshedState(o *Operation) nodeops.State {
 
 // rolledBackLater reports whether the node was upgraded to the image that is still desired, but now runs another.
 func rolledBackLater(o *Operation) bool {
-	goal := o.State.History.Upgraded
+	goal := o.State.History.LastUpgrade
 
 	return goal != "" && goal == o.Assessment.Goals[nodeops.KindUpgrade] && o.Assessment.Outdated()
 }
@@ -53,13 +54,13 @@ func decideWhileIdle(o *Operation) Decision {
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
 		o.State.History.Trial = trial
 
-		return store(o.State)
+		return storeOnly(o.State)
 	}
 
 	s := refreshedState(o)
 
-	if o.Granted == "" || o.Granted == s.History.Last {
-		return store(resumeCleanup(o, s))
+	if o.GrantedID == "" || o.GrantedID == s.History.LastOperation { // no new operation is granted
+		return storeOnly(resumeCleanup(o, s))
 	}
 
 	return takeGrant(o, s)
@@ -71,21 +72,21 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 
 	// Only the scheduler decides whether work is urgent, and urgent work has another operation ID. So if the granted ID
 	// is not that of the ordinary work, try the urgent variant.
-	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
+	work.SetUrgent(o.GrantedID != nodeops.OperationID(work, s.History))
 
-	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
-	if finalRevert && s.Failure.Kind == nodeops.KindConfig {
+	revertOverridesFailure := work.Reverts() && (work.Urgent() || o.Verdict.RevertHasRepaired)
+	if revertOverridesFailure && s.Failure.Kind == nodeops.KindConfig {
 		s.Failure = nodeops.Failure{}
 	}
 
-	grantedForOtherWork := o.Granted != nodeops.OperationID(work, s.History)
+	grantedForOtherWork := o.GrantedID != nodeops.OperationID(work, s.History)
 	stopped := s.Failure.Kind == work.Kind && !work.TakesBack()
 
 	if o.Deleting || grantedForOtherWork || stopped {
 		s = refreshedState(o)
-		s.History.Last = o.Granted
+		s.History.LastOperation = o.GrantedID // the scheduler then releases the lease entry
 
-		return store(s)
+		return storeOnly(s)
 	}
 
 	o.State = startOperation(o, s, work)
@@ -99,9 +100,11 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 		return enforceDeadline(o, applyStep(o))
 	}
 
-	return store(o.State)
+	return storeOnly(o.State)
 }
 
+// startOperation creates the record of a new operation, without the probes that it can skip, and chooses its first
+// step.
 func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.State {
 	provenHarmless := work.Light() && o.Proven
 	if work.Urgent() || provenHarmless || o.Verdict.Insisted {
@@ -113,26 +116,26 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 	}
 
 	s.Record = nodeops.Record{
-		ID: o.Granted, Work: work, Trial: trialOf(o, work),
+		ID: o.GrantedID, Work: work, Trial: trialOf(o, work),
 		Before: nodeops.Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
 	}
 	s.History.Postponed = nil
 	s.History.Warning = ""
-	s.History.Warned = time.Time{}
+	s.History.WarnedAt = time.Time{}
 
 	if needsCanary(o, &work) {
 		s.Record.Canary.Started = nodeops.Stamp(o.Now)
 	}
 
 	if work.Kind == nodeops.KindUpgrade {
-		s.History.Upgraded = ""
+		s.History.LastUpgrade = ""
 	}
 
 	if work.Urgent() {
 		return s.At(nodeops.StepRevert, o.Now)
 	}
 
-	replacesFailedImages := work.Introduces.Any() && s.History.Repull
+	replacesFailedImages := work.IntroducedImages.Any() && s.History.MustPullAfresh
 	if work.Installer != "" || len(work.Images) > 0 || replacesFailedImages {
 		return s.At(nodeops.StepPull, o.Now)
 	}
@@ -159,12 +162,14 @@ func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
 	}
 }
 
-func pullStep(o *Operation) Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
+func pullStep(o *Operation) Decision {
+	return Decision{o.State, Pull{Afresh: o.State.History.MustPullAfresh}}
+}
 
-// StartsChange reports whether the next decision may start a config change with a trial. The executor then reads
-// Interruptible and Stranded.
+// StartsChange reports whether the next decision may start a config change that can be taken back, and so needs
+// StartFacts.
 func (o *Operation) StartsChange() bool {
-	granted := o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
+	granted := o.GrantedID == nodeops.OperationID(o.Assessment.Work, o.State.History)
 
 	return granted && !o.State.Running() && trialOf(o, o.Assessment.Work) != nil
 }

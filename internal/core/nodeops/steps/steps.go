@@ -258,7 +258,7 @@ var (
 
 	// A confirmation that arrived after Talos' own timer would apply the config again, without a check.
 	confirmation = Deadline{"The time in try mode (the try or restart timeout), minus the call grace period", func(o *Operation) time.Duration {
-		return o.tryTimeout() - o.Timing.Grace
+		return o.tryTimeout() - o.Timing.CallGrace
 	}}
 
 	undoTimeout = Deadline{"The try or restart timeout, plus `readyTimeoutSeconds`", func(o *Operation) time.Duration {
@@ -273,9 +273,9 @@ var (
 			case o.whyUnsafe() == "":
 				return o.Settings.DrainTimeout
 			case o.DeletionWaits:
-				return o.Timing.Grace
+				return o.Timing.CallGrace
 			default:
-				return min(o.Settings.DrainTimeout, o.Timing.Backoff)
+				return min(o.Settings.DrainTimeout, o.Timing.RetryDelay)
 			}
 		},
 	}
@@ -318,7 +318,7 @@ var (
 
 	rollbackTimeout = Deadline{"`readyTimeoutSeconds`, or the call grace period if the node does not go down", func(o *Operation) time.Duration {
 		if o.stillUp() {
-			return o.Timing.Grace
+			return o.Timing.CallGrace
 		}
 
 		return o.Settings.ReadyTimeout
@@ -328,7 +328,7 @@ var (
 // The consequences of a deadline. A stuck operation keeps its lease and stops the rollout, and continues once its step succeeds.
 var (
 	postponedBriefly = Consequence{"Postponed for the call grace period", func(o *Operation, cause string) nodeops.State {
-		return o.postponeFor(o.State, o.Timing.Grace, "%s", cause)
+		return o.postponeFor(o.State, o.Timing.CallGrace, "%s", cause)
 	}}
 
 	drainUndone = Consequence{"The drain is canceled, and the work postponed. If the drain itself timed out, the delay doubles with each attempt", func(o *Operation, cause string) nodeops.State {
@@ -359,7 +359,7 @@ var (
 		switch {
 		case !o.stillUp():
 			return notBooted.apply(o, cause)
-		case o.State.History.Replaced.NotDefault:
+		case o.State.History.ReplacedImage.NotDefault:
 			return o.State.Stuck("the node did not reboot for the rollback. Open its console, power-cycle it, and choose Talos %s in the boot menu", o.Node.Version)
 		default:
 			return o.State.Stuck("the node did not reboot for the rollback; run %s, and %s only if it then still runs Talos %s",

@@ -17,24 +17,24 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	}
 
 	trial := nodeops.Trial{
-		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
-		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
-		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible, Earlier: trialsStillWatched(o, &work),
-		RepairsDrift: o.Assessment.Drifted, IntroducedImages: work.Introduces.Any(),
+		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.GrantedID), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
+		LastGoodConfig: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, PriorSymptoms: o.Verdict.ExistingSymptoms(o.Orders), Reverts: work.Reverts(),
+		NeverUndone: work.Urgent() || o.Verdict.NeverUndoes(&work), LowRisk: work.LowRisk, Interruptible: o.Interruptible, Earlier: trialsStillWatched(o, &work),
+		RepairsDrift: o.Assessment.Drifted, IntroducedImages: work.IntroducedImages.Any(),
 	}
 
 	last := o.State.History.Trial
 	laterStage := last.Includes(&work) && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
 
-	// A final stage has replaced a harmful config, which a later stage must not inherit as the one to go back to.
-	if laterStage && (!last.Final || trial.Final) {
+	// If the stage before removed a harmful config, an ordinary stage must not inherit that as the config to go back to.
+	if laterStage && (!last.NeverUndone || trial.NeverUndone) {
 		trial.Rollout = last.Rollout
-		trial.Previous = last.Previous
+		trial.LastGoodConfig = last.LastGoodConfig
 		trial.Inputs = last.Inputs
 		trial.Repaired = last.Repaired
 		trial.Manifests = last.Manifests
 		trial.Earlier = last.Earlier
-		trial.Contained = trial.Contained && last.Contained
+		trial.LowRisk = trial.LowRisk && last.LowRisk
 		trial.IntroducedImages = trial.IntroducedImages || last.IntroducedImages
 	}
 
@@ -50,7 +50,8 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	return &trial
 }
 
-// continuesInvestigation reports whether work is the first or a later stage of the second attempt at a trial.
+// continuesInvestigation reports whether work applies a change again that was reverted for an investigation, in any
+// stage.
 func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
 	if last.Investigation.Phase == nodeops.InvestigationUndone {
 		return last.Includes(work)
@@ -59,36 +60,36 @@ func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage 
 	return last.Investigation.Phase == nodeops.InvestigationRepeated && laterStage
 }
 
-// trialsStillWatched returns the node's earlier changes that can still be taken back after it gets the work: none if
-// the work may be a user's repair.
+// trialsStillWatched returns the node's earlier changes that can still be taken back after it gets the work. There are
+// none if the work may be the user's repair, because a take-back would then restore the broken config.
 func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
-	revertsHarm := work.Reverts() && !work.Contained
-	clusterIsFailing := o.Orders.Failing || o.Verdict.Suspect != ""
+	revertsHarm := work.Reverts() && !work.LowRisk
+	clusterIsFailing := o.Orders.NodeHasSymptom || o.Verdict.Suspect != ""
 	mayRepair := work.Urgent() || revertsHarm || clusterIsFailing
 
 	// If this work did harm, earlier changes would be taken back with it. For a change of manifests, that could delete
 	// objects that the cluster needs, such as a CNI.
-	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()
+	risksManifests := work.Kind == nodeops.KindConfig && !work.LowRisk && !last.LastManifests().Since.IsZero()
 
 	if mayRepair || risksManifests {
 		return nil
 	}
 
-	last.TakenBack = last.TakenBack || last.Previous == nodeops.Hash(o.Node.Active)
+	last.TakenBack = last.TakenBack || last.LastGoodConfig == nodeops.Hash(o.Node.Active)
 
 	return o.Verdict.StillWatched(last)
 }
 
-// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. An edit would
-// supersede the trial's goal and end the watch, so the trial adopts the new goal until the edit reaches the node.
+// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. The edit changes
+// the goal, which would end the watch, so the trial takes on the new goal until the edit reaches the node.
 func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
-	undisputed := trial.TakenBack || (!trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout])
+	noTakeBackPending := trial.TakenBack || (!trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout])
 
-	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(trialsStillWatched(o, &o.Assessment.Work)) > 0 {
+	if noTakeBackPending && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(trialsStillWatched(o, &o.Assessment.Work)) > 0 {
 		trial.Goal = o.Assessment.Goals[nodeops.KindConfig]
-		trial.Carried = true
+		trial.HasLaterGoal = true
 		trial.Manifests.RevertedObjects = nodeops.RevertedObjects{}
 	}
 

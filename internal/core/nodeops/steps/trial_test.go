@@ -15,7 +15,7 @@ import (
 
 // stillWatched gives the node an earlier change whose watch period has just begun. The user has edited the config since.
 func stillWatched(o *steps.Operation) {
-	o.State.History.Trial = nodeops.Trial{Rollout: "earlier", Goal: "earlier", Previous: "the config before", Time: now}
+	o.State.History.Trial = nodeops.Trial{Rollout: "earlier", Goal: "earlier", LastGoodConfig: "the config before", Time: now}
 	o.Verdict = rolloutwatch.Watch(nodeops.Cluster{Now: now, Timing: o.Timing, Machines: []nodeops.Machine{{State: o.State}}}, nil)
 }
 
@@ -23,7 +23,7 @@ func stillWatched(o *steps.Operation) {
 // unless the new one may be a fix, or the earlier one had manifests or is no longer on the node. A contained change,
 // which cannot harm workloads, keeps the watch even if it is a revert or follows manifests.
 func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T) {
-	contained := func(o *steps.Operation) { o.Assessment.Work.Contained = true }
+	contained := func(o *steps.Operation) { o.Assessment.Work.LowRisk = true }
 	hadManifests := func(o *steps.Operation) { o.State.History.Trial.Manifests.Since = now }
 
 	for name, test := range map[string]struct {
@@ -33,11 +33,11 @@ func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T)
 		"an ordinary change":          {watched: true},
 		"a revert":                    {given: grantedFor(nodeops.PurposeRevert)},
 		"a contained revert":          {given: all(contained, grantedFor(nodeops.PurposeRevert)), watched: true},
-		"the node is failing":         {given: func(o *steps.Operation) { o.Orders.Failing = true }},
+		"the node is failing":         {given: func(o *steps.Operation) { o.Orders.NodeHasSymptom = true }},
 		"the cluster has a symptom":   {given: func(o *steps.Operation) { o.Verdict.Suspect = "etcd" }},
 		"it had manifests":            {given: hadManifests},
 		"and this one is contained":   {given: all(hadManifests, contained), watched: true},
-		"it is no longer on the node": {given: func(o *steps.Operation) { o.State.History.Trial.Previous = nodeops.Hash(o.Node.Active) }},
+		"it is no longer on the node": {given: func(o *steps.Operation) { o.State.History.Trial.LastGoodConfig = nodeops.Hash(o.Node.Active) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			trial := steps.Next(*changeAt(idle, stillWatched, test.given)).State.Record.Trial
@@ -60,7 +60,7 @@ func TestWatchedChangeAdoptsTheGoalOfAnEditUnlessItIsInDispute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			trial := steps.Next(*changeAt(idle, withoutLease, stillWatched, test.given)).State.History.Trial
-			NewWithT(t).Expect(trial.Carried).To(Equal(test.carried), name)
+			NewWithT(t).Expect(trial.HasLaterGoal).To(Equal(test.carried), name)
 		})
 	}
 }
@@ -98,7 +98,7 @@ func TestIdleMachineChecksAnAwaitedWorkloadOnceItHasHadTimeToStart(t *testing.T)
 			o.State.History.Awaited = []nodeops.Awaited{{Workload: nodeops.Workload{New: isNew, Seen: now.Unix()}}}
 		}
 	}
-	operationEnded := func(o *steps.Operation) { o.State.History.Last = o.Granted }
+	operationEnded := func(o *steps.Operation) { o.State.History.LastOperation = o.GrantedID }
 
 	g := NewWithT(t)
 	g.Expect(upgradeAt(idle, operationEnded, awaits(false)).AwaitedWorkloads()).To(HaveLen(1))

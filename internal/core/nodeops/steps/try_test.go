@@ -37,7 +37,7 @@ func TestProbeThatKeepsFailingUndoesAChangeUnlessAnotherProblemExplainsIt(t *tes
 	keepsFailing := func(probe string) event {
 		return func(o *steps.Operation) {
 			o.Health = append(o.Health, health.Check{Name: probe, Probe: true, Problem: "no response"})
-			o.State.Record.ProbeFailed = now.Add(-o.Timing.Tolerance)
+			o.State.Record.ProbeFailingSince = now.Add(-o.Timing.Tolerance)
 		}
 	}
 	resolverFails := keepsFailing(health.ProbeResolver)
@@ -90,7 +90,7 @@ func TestUpgradeOfSeveralKubernetesComponentsExcusesAPortInUseAndBlamesTheOneTha
 	inUse := health.Check{Name: health.CheckAPIServer, Problem: "bind: address already in use", Severity: health.Crashing}
 	o := changeAt(nodeops.StepTry, onControlPlane, changeInTryMode, reports(inUse))
 	o.State.Record.Work.Component = health.CheckAPIServer
-	o.State.Record.Work.Along = []string{"kube-scheduler", health.CheckKubelet} // all three restart
+	o.State.Record.Work.OtherComponents = []string{"kube-scheduler", health.CheckKubelet} // all three restart
 
 	o.State = steps.Next(*o).State
 	check.EqualIn(t, "the previous API server may hold the port", nodeops.StepTry, o.State.Record.Step)

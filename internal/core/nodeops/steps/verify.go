@@ -24,8 +24,8 @@ func (o *Operation) allChecks() health.Checks {
 // withBaseline returns the state with the node's health and config before the change.
 func withBaseline(o *Operation) nodeops.State {
 	s := o.State
-	s.Record.Before.Failing = o.allChecks().Failing()
-	s.Record.Before.DirectAPI = o.Disruption.APIServers.Direct()
+	s.Record.Before.FailingChecks = o.allChecks().Failing()
+	s.Record.Before.DirectAPI = o.Disruption.APIServers.Routable()
 	s.Record.Before.ConfigHash = nodeops.Hash(o.Node.Active)
 	s.Record.Before.Manifests = o.Manifests
 
@@ -40,7 +40,7 @@ func (o *Operation) requiredChecks() health.Checks {
 	case record.Work.Urgent():
 		return o.allChecks()
 	case record.Work.Kind == nodeops.KindConfig:
-		return o.allChecks().Except(record.Before.Failing)
+		return o.allChecks().Except(record.Before.FailingChecks)
 	default:
 		return o.allChecks()
 	}
@@ -55,15 +55,16 @@ func (o *Operation) worstProblem() health.Check {
 	return o.requiredChecks().Worst()
 }
 
-// healthyPeriod is how long the node must pass its checks without a restart.
+// healthyPeriod is how long the node must pass its checks without a restart. It is zero for low-risk or proven light
+// work, and for a worker after a reboot. It is long (Stability) where a component may crash late, and otherwise short.
 func healthyPeriod(o *Operation) time.Duration {
-	// A node that runs the canary pod may have other workloads than the node that is healthy with the change.
+	// The first node of a pool runs the canary pod. Its workloads may differ, so success in another pool proves little.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
 
 	switch work := &o.State.Record.Work; {
 	case o.isSecondAttempt():
 		return o.Timing.Stability // the symptom may take longer to show than it did the first time
-	case work.Light() && (work.Contained || proven):
+	case work.Light() && (work.LowRisk || proven):
 		return 0
 	case work.Urgent() && o.State.Record.Step == nodeops.StepTry:
 		return o.Timing.Settle
@@ -97,6 +98,7 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 		return s.WithMessage("checking that the node stays healthy for %s", period), false
 	}
 
+	// A Node stays ready for a while after its kubelet has lost the API, so its lease must have been renewed too.
 	if heartbeat := checks.Heartbeat(); heartbeat != "" && heartbeat == s.Record.Healthy.Heartbeat {
 		s.Record.Harm = nodeops.Harm{Problem: "the node's kubelet has not reached the Kubernetes API since the change"}
 
@@ -110,16 +112,16 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 // applied, and otherwise by returning the node to service. It sets Verified, which lets later nodes get the change with
 // fewer checks, only if all checks pass and no doubt about the node's workloads remains.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
-	s.Record.Passed = !s.Record.Work.Urgent()
+	s.Record.PassedNodeChecks = !s.Record.Work.Urgent() // urgent work skips the tests that follow
 	workloadsUnchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
 	outagesUnexplained := o.isSecondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
 	s.Record.Verified = len(o.allChecks().Failing()) == 0 && !workloadsUnchecked && !outagesUnexplained
 
-	if !s.Record.Cordons() {
+	if !s.Record.Cordons() { // nothing was evicted, so only the workloads that are unavailable now need a wait
 		s.Record.Workloads = o.Outages.Workloads()
 	}
 
-	alreadySynced := s.Record.Manifests.Noted == s.Record.Work.Key && !s.History.Sync.Pending()
+	alreadySynced := s.Record.Manifests.QueuedForWork == s.Record.Work.Key && !s.History.Sync.Pending()
 
 	apiReachable := !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Severity == health.Unreadable })
 	if apiReachable && s.Record.Work.SyncsManifests() && !alreadySynced {
@@ -148,21 +150,21 @@ func verifyStep(o *Operation) Decision {
 	case upgrade && !o.Node.Meets(record.Work.Target):
 		return handleWrongImage(o)
 	case record.Work.Kind == nodeops.KindConfig && !o.keepsNewConfig() && !o.Assessment.InSync:
-		return store(returnToService(o, o.State.WithFailure("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary)))
+		return storeOnly(returnToService(o, o.State.WithFailure("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary)))
 	}
 
 	s, longEnough := trackHealthyPeriod(o)
 	if longEnough {
-		return store(afterPassing(o, s))
+		return storeOnly(afterPassing(o, s))
 	}
 
-	return store(s)
+	return storeOnly(s)
 }
 
 // recoverStep waits until the node has stayed healthy with its previous config or image.
 func recoverStep(o *Operation) Decision {
 	if problem := o.worstProblem().Problem; problem != "" {
-		if o.elapsed() > o.Timing.RecoveryTime(o.State.Record.Work) {
+		if o.elapsed() > o.Timing.RecoveryTime(o.State.Record.Work) { // the undo has not helped
 			o.State = failIfAddedObjectsRemain(o.State, problem)
 		}
 
@@ -171,33 +173,33 @@ func recoverStep(o *Operation) Decision {
 
 	switch s, longEnough := trackHealthyPeriod(o); {
 	case !longEnough:
-		return store(s)
+		return storeOnly(s)
 	case s.Record.Work.Urgent() && (o.keepsNewConfig() || s.Record.Work.Kind == nodeops.KindReboot):
-		return store(afterPassing(o, withRepairNoted(o, s)))
+		return storeOnly(afterPassing(o, withRepairNoted(o, s)))
 	default:
-		return store(returnToService(o, s))
+		return storeOnly(returnToService(o, s))
 	}
 }
 
 // maxKubeletRestarts is how often one operation restarts the kubelet for one purpose.
 const maxKubeletRestarts = 3
 
-// restartKubeletIfPodEnded restarts the kubelet, a few times, if it has rejected a static pod. A starting kubelet
-// admits pods by its Node's status, which may still have the allocatable resources of the harmful config, and it never
-// looks at a rejected pod again. The same goes for a Node that was deleted during the operation.
+// restartKubeletIfPodEnded restarts the kubelet, a few times and with pauses, for what it does only at its start:
+// registering a deleted Node, and admitting a static pod. It may have rejected that pod because the Node's status still
+// had the allocatable resources of the harmful config.
 func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
-	attempt := s.Record.Readmissions + 1
+	attempt := s.Record.RestartsForStaticPods + 1
 	due := attempt <= maxKubeletRestarts && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
 
 	needsRestart := func(check health.Check) bool {
-		return check.Ended || (check.Unregistered && !slices.Contains(s.Record.Before.Failing, check.Name))
+		return check.PodRejected || (check.Unregistered && !slices.Contains(s.Record.Before.FailingChecks, check.Name))
 	}
 
 	if !due || !slices.ContainsFunc(o.Health, needsRestart) {
-		return store(s)
+		return storeOnly(s)
 	}
 
-	s.Record.Readmissions = attempt
+	s.Record.RestartsForStaticPods = attempt
 
 	return Decision{s, RestartKubelet{}}
 }

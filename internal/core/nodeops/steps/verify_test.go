@@ -43,7 +43,7 @@ func TestVerificationEndsEarlyForSevereHarmOrACorrection(t *testing.T) {
 func TestManifestSyncIsSkippedIfTheAPIHasBeenUnreachableSinceBeforeTheChange(t *testing.T) {
 	manifest := func(o *steps.Operation) { o.State.Record.Work.ExtraManifests = []string{"99-cni"} }
 	neverReachable := func(o *steps.Operation) {
-		o.State.Record.Before.Failing = []string{"Node"}
+		o.State.Record.Before.FailingChecks = []string{"Node"}
 		o.Health = health.Checks{{Name: "Node", Problem: "timeout", Severity: health.Unreadable}}
 	}
 
@@ -55,7 +55,7 @@ func TestManifestSyncIsSkippedIfTheAPIHasBeenUnreachableSinceBeforeTheChange(t *
 
 func TestKubeletIsRestartedAFewTimesIfAStaticPodStaysEndedAfterAnUndo(t *testing.T) {
 	for _, result := range []steps.Result{{}, {Error: "timeout"}} { // whether the restart succeeds or fails
-		o := changeAt(nodeops.StepRecover, onControlPlane, reports(health.Check{Name: health.CheckAPIServer, Problem: "it was rejected", Ended: true}))
+		o := changeAt(nodeops.StepRecover, onControlPlane, reports(health.Check{Name: health.CheckAPIServer, Problem: "it was rejected", PodRejected: true}))
 
 		var restarts []time.Duration
 

@@ -10,7 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
-// withKnownVolumes records the volumes of an idle node. A volume of a running change does not count, because that may be undone.
+// withKnownVolumes records the volumes of an idle node, so that a later loss is noticed. It forgets removed volumes
+// only once the node is ready, when Talos has listed them all.
 func withKnownVolumes(o *Operation, s nodeops.State) nodeops.State {
 	if o.Node.BootID == "" {
 		return s
@@ -43,11 +44,12 @@ func withMovedVolumes(o *Operation) nodeops.State {
 	return s
 }
 
+// hasMovedVolume reports whether a volume that the work erases has been recreated, and is not yet recorded as such.
 func hasMovedVolume(o *Operation) bool {
 	return len(o.State.Record.Work.Erases) > 0 && !slices.Equal(o.State.Volumes, withMovedVolumes(o).Volumes)
 }
 
-// GivesUpVolumes reports whether a decision accepts another volume in the place of a known one.
+// GivesUpVolumes reports whether a decision replaces the record of a volume with another volume of the same name.
 func (o *Operation) GivesUpVolumes(d Decision) bool {
 	return slices.ContainsFunc(o.State.Volumes, func(known volumes.Identity) bool {
 		return d.State.Volumes.Has(known.ID) && !slices.Contains(d.State.Volumes, known)

@@ -17,7 +17,7 @@ func TestWorkloadWarningEndsOnRecoveryAndOtherWarningsAfterADay(t *testing.T) {
 	o := changeAt(idle, withoutLease)
 	o.State = o.State.Awaiting(nodeops.Outages{cannotStartOnNode(webApp)})
 	o.State.History.Warning = "no canary"
-	o.State.History.Warned = now
+	o.State.History.WarnedAt = now
 
 	warnings := func() string {
 		o.State = steps.Next(*o).State
@@ -47,8 +47,8 @@ func TestRevertOfARecentChangeOrOnAnUnhealthyNodeSkipsTheCanary(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := &newCanaryNode(kubeletChange).Operation
-			o.State.History.Trial = nodeops.Trial{Time: now.Add(-test.changedAgo), Previous: kubeletChange.ConfigHash}
-			o.Orders.Failing = test.unhealthy
+			o.State.History.Trial = nodeops.Trial{Time: now.Add(-test.changedAgo), LastGoodConfig: kubeletChange.ConfigHash}
+			o.Orders.NodeHasSymptom = test.unhealthy
 			grantedFor(nodeops.PurposeRevert)(o)
 
 			NewWithT(t).Expect(steps.Next(*o).State.Record.Step).To(Equal(test.firstStep), name)

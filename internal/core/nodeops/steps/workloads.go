@@ -25,16 +25,16 @@ var (
 )
 
 // checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
-func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
+func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.LowRisk }
 
-// workloadsCheck is the health check of a node's workloads. It fails for a Conclusive outage, such as of a static pod.
-// An application's outage counts only in try mode, and only if none of its pods is starting. StepWorkloads waits for
-// other applications later, because in a busy cluster they could keep a node from ever counting as healthy.
+// workloadsCheck is the health check of a node's workloads. It fails for an outage that needs no investigation, as of a
+// static pod. An application's outage counts only in try mode, and only if none of its pods is starting. StepWorkloads
+// waits for applications later, because in a busy cluster they could keep a node from ever counting as healthy.
 func workloadsCheck(o *Operation) health.Check {
 	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
 
-		return !stalledInTry && !outage.Conclusive()
+		return !stalledInTry && !outage.NeedsNoInvestigation()
 	}))
 }
 
@@ -46,13 +46,13 @@ func confirmWithWorkloads(o *Operation, s nodeops.State) Decision {
 	case len(symptoms) == 0:
 		return Decision{s, Confirm{}}
 	case o.superseded():
-		return store(s.At(nodeops.StepUndo, o.Now))
+		return storeOnly(s.At(nodeops.StepUndo, o.Now))
 	}
 
-	s.Record.Workloads = o.Outages.Workloads()
+	s.Record.Workloads = o.Outages.Workloads() // keep waiting only for these
 	s.Record.Harm = nodeops.HarmOf(checkOfOutages(symptoms))
 
-	return store(s.WithMessage("%s", s.Record.Harm.Problem))
+	return storeOnly(s.WithMessage("%s", s.Record.Harm.Problem))
 }
 
 // checkOfOutages returns a check that fails with the worst outage. If no pod is starting, the check gets only the short
@@ -103,21 +103,22 @@ func awaitWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepWorkloads, o.Now)
 }
 
+// workloadsStep waits for the affected workloads. It gives up early if the node's next work may be what repairs them.
 func workloadsStep(o *Operation) Decision {
 	s := o.State
 
 	switch {
 	case len(o.Outages) == 0, o.Settings.WorkloadsTimeout == 0:
-		return store(s.End())
+		return storeOnly(s.End())
 	case o.mustYieldToRevert(), mayRepairWorkloads(o):
 		s.Record.Verified = false
 
-		return store(s.End())
+		return storeOnly(s.End())
 	}
 
 	s.Record.Workloads = o.Outages.Workloads()
 
-	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
+	return storeOnly(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
 }
 
 // mayRepairWorkloads reports whether the user has edited or deleted a running change that may have caused an outage.
@@ -129,28 +130,29 @@ func mayRepairWorkloads(o *Operation) bool {
 // the plan only names them, and their PodDisruptionBudgets protect them from the next drain.
 func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 	s := o.State
-	neverStopped := s.Record.Final() || (s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted)
+	neverStopped := s.Record.NeverUndone() || (s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted)
 
 	if check := checkOfOutages(o.relevantOutages()); check.Problem != "" && !neverStopped {
 		return failInService(o, s, nodeops.HarmOf(check))
 	}
 
-	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unread }) {
+	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unreadable }) {
 		s.Record.Verified = false
 	}
 
 	// No third attempt tests whether the change caused these. It stays unverified, so the next node gets all checks.
 	if investigation := &s.History.Trial.Investigation; o.isSecondAttempt() {
-		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Known().Names()...))
+		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Readable().Names()...))
 		s.Record.Verified = false
 	}
 
 	return s.Awaiting(o.Outages).End()
 }
 
-// AwaitedWorkloads returns the workloads that earlier operations left unavailable, and that an idle Machine should check now.
+// AwaitedWorkloads returns the workloads that earlier operations left unavailable, for an idle Machine to check now. It
+// skips new workloads that may still be starting, and all if an operation is about to start or the check would fail.
 func (o *Operation) AwaitedWorkloads() []nodeops.Workload {
-	granted := o.Granted != "" && o.Granted != o.State.History.Last
+	granted := o.GrantedID != "" && o.GrantedID != o.State.History.LastOperation
 	if granted || o.Verdict.EndpointFails || o.Unreachable != "" {
 		return nil
 	}
@@ -170,7 +172,7 @@ func (o *Operation) AwaitedWorkloads() []nodeops.Workload {
 func withCurrentWarnings(o *Operation, s nodeops.State) nodeops.State {
 	if s.History.WarningExpired(o.Now) {
 		s.History.Warning = ""
-		s.History.Warned = time.Time{}
+		s.History.WarnedAt = time.Time{}
 	}
 
 	var remaining []nodeops.Awaited
@@ -179,11 +181,11 @@ func withCurrentWarnings(o *Operation, s nodeops.State) nodeops.State {
 
 	for _, awaited := range s.History.Awaited {
 		i := slices.IndexFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Workload == awaited.Workload })
-		if i >= 0 && !o.Outages[i].Unread {
+		if i >= 0 && !o.Outages[i].Unreadable {
 			awaited.Cause = cmp.Or(awaited.Cause, o.Outages[i].Cause)
 		}
 
-		if i >= 0 || !slices.Contains(read, awaited.Workload) {
+		if i >= 0 || !slices.Contains(read, awaited.Workload) { // it is still unavailable, or was not checked
 			remaining = append(remaining, awaited)
 		}
 	}

@@ -149,7 +149,7 @@ func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
 			work.Key = "back"
 			work.Purpose = nodeops.PurposeUrgentTakeBack
 			work.ConfigHash = nodeops.Hash([]byte(oldConfig))
-			n.Granted = nodeops.OperationID(*work, n.State.History)
+			n.GrantedID = nodeops.OperationID(*work, n.State.History)
 			work.SetUrgent(false) // only the ID of the grant marks it as urgent
 
 			n.eachDecision = func(n *canaryNode) {

@@ -100,12 +100,13 @@ func (in *Input) decideOn(set *clusterv1.MachineSet, d *Decision) {
 	}
 }
 
-// suffices reports whether a MachineSet that skips these checks gets Machines during an upgrade.
+// suffices reports whether skipping these preflight checks lets a MachineSet get Machines during an upgrade. Cluster
+// API checks the control plane's version skew only for a Cluster with a topology.
 func (in *Input) suffices(checks string) bool {
 	skips := func(check clusterv1.MachineSetPreflightCheck) bool { return strings.Contains(checks, string(check)) }
-	mayLag := !in.Cluster.Spec.Topology.IsDefined() || skips(clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew)
+	passesVersionSkew := !in.Cluster.Spec.Topology.IsDefined() || skips(clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew)
 
-	return skips(clusterv1.MachineSetPreflightCheckAll) || (skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && mayLag)
+	return skips(clusterv1.MachineSetPreflightCheckAll) || (skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && passesVersionSkew)
 }
 
 // waits reports whether a Kubernetes upgrade would make no progress now: a window or a gate is closed, or the rollout
@@ -204,7 +205,8 @@ func heldWarning(set *clusterv1.MachineSet, remedy string) string {
 	return fmt.Sprintf("Cluster API adds and remediates no Machine of %s until Kubernetes is upgraded. If you need one sooner, %s", owner, remedy)
 }
 
-// followTopology scales the MachineDeployments that the topology controller holds, and warns of what else it holds.
+// followTopology applies the topology's replicas to the MachineDeployments that Cluster API's topology controller
+// leaves unchanged until their upgrade. It warns of other edits that the controller defers.
 func (in *Input) followTopology(d *Decision) {
 	topology := &in.Cluster.Spec.Topology
 

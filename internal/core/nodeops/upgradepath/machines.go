@@ -26,7 +26,7 @@ func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterC
 
 	for i := range machines {
 		n := pathNodeOf(tcp, config, &machines[i])
-		if n.ControlPlane || machines[i].DeletionTimestamp.IsZero() {
+		if n.ControlPlane || machines[i].DeletionTimestamp.IsZero() { // a deleted Machine's API server may still serve
 			nodes = append(nodes, n)
 		}
 	}
@@ -89,13 +89,13 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	return n
 }
 
-// followControlPlane sets a control-plane node's Kubernetes versions. An in-place upgrade sets the hop annotation
-// first, and spec.version last.
+// followControlPlane sets a control-plane node's Kubernetes versions. An in-place upgrade sets the hop annotation when
+// it begins, and spec.version when it ends, so the node counts as upgraded only once spec.version says so.
 func (n *Node) followControlPlane(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) {
 	specified, _ := version.ParseKubernetes(machine.Spec.Version)
 	hop, _ := version.ParseKubernetes(machine.Annotations[controlplanev1.KubernetesHopAnnotation])
 
-	n.Entering = slices.MaxFunc([]version.Kubernetes{specified, hop}, version.Kubernetes.Compare)
+	n.NewestComponent = slices.MaxFunc([]version.Kubernetes{specified, hop}, version.Kubernetes.Compare)
 	n.Wants.Kubernetes, _ = version.ParseKubernetes(tcp.Spec.Version)
 
 	if n.Runs.Kubernetes.IsZero() || specified.Compare(n.Runs.Kubernetes) < 0 {

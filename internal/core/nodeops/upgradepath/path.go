@@ -28,8 +28,8 @@ type Node struct {
 
 	Runs, Wants Versions
 
-	// Entering is the newest Kubernetes version that a component of a control-plane node runs or is getting.
-	Entering version.Kubernetes
+	// NewestComponent is the newest Kubernetes version that a component of a control-plane node runs or is getting.
+	NewestComponent version.Kubernetes
 
 	// Unreported is true if the node exists, and its versions are not known.
 	Unreported bool
@@ -79,8 +79,8 @@ type Path struct {
 
 	enabled bool
 
-	// hold is why the current hop must not proceed.
-	hold string
+	// waitReason is why the current hop must not proceed.
+	waitReason string
 
 	// The newest versions that nodes may get now. talos is zero unless the current hop upgrades Talos.
 	talos                 version.Talos
@@ -110,7 +110,7 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 
 	next, err := w.next()
 	p.permit(next, nodes)
-	p.controlPlaneLags = p.ControlPlaneSpec(spec, "") != spec
+	p.controlPlaneLags = p.ControlPlaneSpec(spec, "") != spec // it returns a copy only if it lowers the version
 
 	for ; next.exists(); next, err = w.next() {
 		p.Hops = append(p.Hops, Hop{Talos: next.Talos.String(), Kubernetes: next.Kubernetes.String()})
@@ -140,7 +140,7 @@ func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, node
 
 	for i := range nodes {
 		if n := &nodes[i]; slices.Contains(late, n.Name) {
-			n.Wants.Kubernetes = n.Runs.Kubernetes
+			n.Wants.Kubernetes = n.Runs.Kubernetes // compute the path as if it stayed where it is
 		}
 	}
 
@@ -152,7 +152,7 @@ func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, node
 }
 
 // permit allows nodes to get the version of the current hop. If a node may not have finished the previous hop, it sets
-// p.hold to the reason instead.
+// p.waitReason to the reason instead.
 func (p *Path) permit(current leg, nodes []Node) {
 	if current.begun {
 		return // New has already allowed the version
@@ -162,21 +162,21 @@ func (p *Path) permit(current leg, nodes []Node) {
 
 	for i := range nodes {
 		n := &nodes[i]
-		leavesItsTalos := current.Talos.IsZero() || current.Talos.Minor() > n.Runs.Talos.Minor()
+		buildsOnItsTalos := current.Talos.IsZero() || current.Talos.Minor() > n.Runs.Talos.Minor()
 
 		switch {
 		case n.Unreported:
 			unreported = append(unreported, n.Name)
-		case n.ConfigUnverified, n.TalosUnverified && leavesItsTalos:
+		case n.ConfigUnverified, n.TalosUnverified && buildsOnItsTalos:
 			unverified = append(unverified, n.Name)
 		}
 	}
 
 	switch {
 	case len(unreported) > 0:
-		p.hold = "the versions of Machine " + prose.Names(unreported) + " are unknown"
+		p.waitReason = "the versions of Machine " + prose.Names(unreported) + " are unknown"
 	case len(unverified) > 0:
-		p.hold = "the operation on Machine " + prose.Names(unverified) + " has not succeeded"
+		p.waitReason = "the operation on Machine " + prose.Names(unverified) + " has not succeeded"
 	case !current.Talos.IsZero():
 		p.talos = current.Talos
 	case !current.Kubernetes.IsZero():
@@ -197,8 +197,8 @@ func (p *Path) TalosFor(running version.Talos, desired string, controlPlane bool
 	return next.String(), next.Equal(running)
 }
 
-// ControlPlaneSpec returns the spec with the Kubernetes version that a control-plane Machine is to have now. current is
-// the Machine's spec.version, or empty for a new Machine. The result shares memory with spec.
+// ControlPlaneSpec returns spec, or a shallow copy with the older Kubernetes version that the path allows now. current
+// is a Machine's spec.version, which is never lowered, or empty for a new Machine.
 func (p *Path) ControlPlaneSpec(spec *controlplanev1.TalosControlPlaneSpec, current string) *controlplanev1.TalosControlPlaneSpec {
 	wants, _ := version.ParseKubernetes(spec.Version)
 	has, _ := version.ParseKubernetes(current)
@@ -257,7 +257,7 @@ func (p *Path) EndsShort(node string) bool { return p.leftShort[node] }
 func (p *Path) Waiting(node string) nodeops.Blocker {
 	switch {
 	case len(p.stops[node]) > 0:
-		return nodeops.Queued("the upgrade path is at %s: %s", p.Hops[0], cmp.Or(p.hold, "all nodes must finish that hop"))
+		return nodeops.Queued("the upgrade path is at %s: %s", p.Hops[0], cmp.Or(p.waitReason, "all nodes must finish that hop"))
 	case p.leftShort[node]:
 		return nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the upgrade path is blocked: %s", p.Problem)
 	default:

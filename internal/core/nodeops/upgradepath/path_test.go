@@ -39,7 +39,7 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 			j.Spec.NodeOperations.UpgradePath.KubernetesVersions = []string{"1.36.1"}
 		}, path: `^Talos v1.13.4 -> Talos v1.14.1 -> Kubernetes v1.36.1 -> Kubernetes v1.37.0$`},
 		"a begun Kubernetes hop goes first": {runs: nodeopstest.Versions("v1.13.9", "v1.35.4"), wants: newest, change: func(j *nodeopstest.Journey) {
-			j.ControlPlane.Entering = nodeopstest.Must(version.ParseKubernetes("v1.36.3"))
+			j.ControlPlane.NewestComponent = nodeopstest.Must(version.ParseKubernetes("v1.36.3"))
 		}, path: `^Kubernetes v1.36.3 -> Talos v1.14.1 -> Kubernetes v1.37.0$`},
 		"etcd is too old for Talos 1.14": {runs: nodeopstest.Versions("v1.13.0", "v1.33.1"), wants: modest, path: `^Talos v1.13.12 -> Talos v1.14.1$`},
 		"a worker has no etcd": {runs: nodeopstest.Versions("v1.13.1", "v1.33.1"), wants: modest, change: func(j *nodeopstest.Journey) {

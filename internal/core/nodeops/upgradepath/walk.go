@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
@@ -125,7 +126,7 @@ func (w *walk) next() (leg, error) {
 func (w *walk) talosLeg() (leg, error) {
 	var needy []*Node
 
-	minor := ^uint64(0)
+	minor := uint64(math.MaxUint64)
 
 	for i := range w.nodes {
 		if n := &w.nodes[i]; n.needsTalos() {
@@ -201,7 +202,8 @@ func (w *walk) kubernetesLeg() (leg, error) {
 	return controlPlane, err
 }
 
-// controlPlaneLeg returns the next Kubernetes upgrade of the control plane.
+// controlPlaneLeg returns the control plane's next Kubernetes upgrade, by at most one minor version, and whether it has
+// begun.
 func (w *walk) controlPlaneLeg() (leg, error) {
 	reached := w.oldestControlPlane()
 
@@ -220,7 +222,7 @@ func (w *walk) controlPlaneLeg() (leg, error) {
 	l := leg{Versions: Versions{Kubernetes: target}}
 
 	for i := range w.nodes {
-		entering := w.nodes[i].Entering
+		entering := w.nodes[i].NewestComponent
 		l.begun = l.begun || (entering.Compare(reached) > 0 && entering.Minor() >= target.Minor())
 	}
 
@@ -228,7 +230,7 @@ func (w *walk) controlPlaneLeg() (leg, error) {
 }
 
 // checked returns the leg if it keeps every node inside Talos' support matrix and the version skew policy, and
-// otherwise an error. It passes err on.
+// otherwise an error. It takes the results of talosLeg or kubernetesLeg, and passes their error on.
 func (w *walk) checked(l leg, err error) (leg, error) {
 	if err != nil || !l.exists() {
 		return leg{}, err
