@@ -40,10 +40,6 @@ func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.Cl
 // CleanupPending reports whether an ended operation has yet to finish its uncordon or its after-reboot hook.
 func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.CleanupOnly }
 
-func (s State) afterRebootHookPending() bool {
-	return s.Record.Hooks.InProgress() || (s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.InProgress())
-}
-
 func (s *State) fieldsByAnnotation() map[string]any {
 	return map[string]any{
 		controlplanev1.OperationAnnotation:        &s.Record,
@@ -135,7 +131,7 @@ func (s State) Store(annotations map[string]string) error {
 
 	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
 
-	if s.afterRebootHookPending() {
+	if deferred := s.History.DeferredCleanup; s.Record.Hooks.InProgress() || (deferred != nil && deferred.Hooks.InProgress()) {
 		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 

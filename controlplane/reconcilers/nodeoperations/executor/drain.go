@@ -135,7 +135,8 @@ func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Mac
 		return errors.New("the name of the Machine's Node is unknown")
 	}
 
-	if deleting && !heldBeforeDrain(machine) {
+	drainIsHeld := machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
+	if deleting && !drainIsHeld {
 		return nil
 	}
 
@@ -148,11 +149,6 @@ func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Mac
 	}
 
 	return longhornapi.Restore(ctx, live, record.StorageNamespace, node)
-}
-
-// heldBeforeDrain reports whether a deletion hook keeps Cluster API from draining a deleted Machine.
-func heldBeforeDrain(machine *clusterv1.Machine) bool {
-	return machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
 }
 
 // uncordonLeftover uncordons a Node that Ichor has cordoned although no operation runs on it. That happens if a user

@@ -78,7 +78,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	case annotations.HasPaused(stored.machine):
 		return result, nil
 	case cancelTask == nil:
-		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: newStateStore(s, stored), observed: seen}
+		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: &stateStore{stored, s}, observed: seen}
 
 		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, decision)))
 	case seen.facts.Interrupts(decision):

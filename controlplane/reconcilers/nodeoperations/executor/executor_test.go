@@ -56,7 +56,7 @@ func assessorOf(f *scopetest.Fixture) assessor {
 	return newAssessor(f.Scope, observerOf(f).inputs, storedOf(f), f.Facts)
 }
 
-func storeOf(f *scopetest.Fixture) *stateStore { return newStateStore(f.Scope, storedOf(f)) }
+func storeOf(f *scopetest.Fixture) *stateStore { return &stateStore{storedOf(f), f.Scope} }
 
 // While a light change is in try mode, the node is assessed as if it still ran the stored config, "old". In any other
 // situation the active config is assessed. Want is the assessed config.

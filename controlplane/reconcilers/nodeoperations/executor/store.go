@@ -32,8 +32,6 @@ type stateStore struct {
 	scope *scope.Scope
 }
 
-func newStateStore(s *scope.Scope, stored storedOperation) *stateStore { return &stateStore{stored, s} }
-
 // saveAttempts bounds the retries after unrelated writes to the Machine.
 const saveAttempts = 5
 

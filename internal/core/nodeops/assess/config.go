@@ -65,7 +65,7 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocker{}
 	case obstacle != "":
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "no config change is applied, because %s",
-			prose.JoinNonEmpty(". ", obstacle, a.howToMove()))
+			prose.JoinNonEmpty(". ", obstacle, a.volumesOf(a.changes.With(configchange.Impossible)).HowToMove(a.Input.Machine.Name)))
 	case a.ReportConfig:
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report in spec.nodeOperations of the TalosControlPlane; set it to Apply", a.summary(a.changes))
 	}

@@ -194,7 +194,8 @@ func (a *assessor) checkProviderExtension(settings machineconfig.Talos, schemati
 	mustKeep := slices.Contains(a.Node.Extensions, needed) && a.Annotations[controlplanev1.DropExtensionAnnotation] != needed
 
 	contentKnown := settings.Schematic != nil && settings.SchematicID == schematicID
-	drops := schematicID == machineconfig.VanillaSchematic || (contentKnown && !listsExtension(settings.Schematic, needed))
+	isNeeded := func(extension string) bool { return strings.HasSuffix(extension, needed) }
+	drops := schematicID == machineconfig.VanillaSchematic || (contentKnown && !slices.ContainsFunc(settings.Schematic.Extensions, isNeeded))
 
 	if !mustKeep || !drops {
 		return nil
@@ -203,10 +204,6 @@ func (a *assessor) checkProviderExtension(settings machineconfig.Talos, schemati
 	return fmt.Errorf("the new image lacks the extension through which the infrastructure provider learns the node's addresses; "+
 		"add siderolabs/%s to the schematic in spec.talos of the TalosClusterConfig, or annotate the Machine with %s=%s",
 		needed, controlplanev1.DropExtensionAnnotation, needed)
-}
-
-func listsExtension(schematic *bootstrapv1.Schematic, name string) bool {
-	return schematic != nil && slices.ContainsFunc(schematic.Extensions, func(extension string) bool { return strings.HasSuffix(extension, name) })
 }
 
 // installerReference extracts the schematic, if there is one, and the Talos version from an installer image.

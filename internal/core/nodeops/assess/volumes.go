@@ -24,12 +24,6 @@ func (a *assessor) volumesOf(changes configchange.Changes) volumes.Known {
 	return volumes.Known(nil).With(a.Node.Volumes.Select(changes.Volumes()))
 }
 
-// howToMove returns advice on erasing the volumes whose new settings cannot be applied in place, or "" if there are
-// none.
-func (a *assessor) howToMove() string {
-	return a.volumesOf(a.changes.With(configchange.Impossible)).HowToMove(a.Input.Machine.Name)
-}
-
 // warnOfUnsafeVolumes warns of volume settings that put the data on the node's partitions at risk, once it is in sync.
 func (a *assessor) warnOfUnsafeVolumes() {
 	if a.Layout == nil || !a.InSync || !slices.ContainsFunc(a.Node.Volumes, func(status volumes.Status) bool { return status.Partition }) {

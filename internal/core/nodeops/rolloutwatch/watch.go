@@ -247,7 +247,8 @@ func (w *watcher) evaluate() {
 			continue
 		}
 
-		if lostInReboot(m) && !trial.MayBeReclaimed() {
+		lostInReboot := stillChanging(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
+		if lostInReboot && !trial.MayBeReclaimed() {
 			w.failRollout(m, "the node did not return from its reboot")
 		}
 
@@ -283,10 +284,6 @@ func (w *watcher) isWatched(trial *nodeops.Trial) bool {
 	inPeriod := w.watchedAndDesired[trial.Rollout] || w.recent[trial.Rollout]
 
 	return (inPeriod && w.Timing.WatchPeriod(trial) > 0) || w.watchedEarlier(trial) != nil
-}
-
-func lostInReboot(m *nodeops.Machine) bool {
-	return stillChanging(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
 }
 
 // machineToBlame returns the Machine that was changed last among those whose change can have caused a symptom, or nil.

@@ -19,7 +19,9 @@ func (d Disruption) checkLonghorn() nodeops.Blocker {
 	checksLonghorn := d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
 
 	countsAgainstLimit := checksLonghorn && !d.Request.Drained && d.Longhorn.HoldsData(d.Request.Node)
-	if countsAgainstLimit && d.otherStorageNodes() >= limit {
+	isOtherStorageNode := func(node string) bool { return node != d.Request.Node && d.Longhorn.HoldsData(node) }
+
+	if countsAgainstLimit && lists.Count(d.Request.Disrupted, isOtherStorageNode) >= limit {
 		return nodeops.Queued("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
 	}
 
@@ -86,8 +88,4 @@ func (d Disruption) Evicts() bool {
 // SkipsInstanceManagers reports whether Longhorn's instance managers stay during the drain.
 func (d Disruption) SkipsInstanceManagers() bool {
 	return cmp.Or(d.Longhorn, longhorn.NotInstalled()).SkipsInstanceManagers(d.Request)
-}
-
-func (d Disruption) otherStorageNodes() int {
-	return lists.Count(d.Request.Disrupted, func(node string) bool { return node != d.Request.Node && d.Longhorn.HoldsData(node) })
 }

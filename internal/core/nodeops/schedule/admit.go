@@ -331,12 +331,12 @@ func (s *scheduler) recordLease(m queued) {
 	}
 
 	lightAfterCanary := work.Light() && m.tier != tierCanary
-	light := lightAfterCanary || m.urgentWithoutReboot()
+	takesSlot := lightAfterCanary || (work.Urgent() && !work.Reboots())
 
 	switch {
 	case m.ControlPlane:
 		s.recordControlPlaneLease(m)
-	case light && !m.Deleting:
+	case takesSlot && !m.Deleting:
 		s.slotHolders[m.Name] = true
 	default:
 		s.workers.AddLeased(m.Settings.Pool, m.Name, m.State.Record.Stuck)

@@ -352,8 +352,8 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 // gatesOpen blocks work while a gate is closed, unless the node serves nothing or the work may be what opens the gate.
 func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	servesNothing := m.NodeDown || m.Unjoined
-	mayRepairLive := m.Unavailable && !m.Work().Reboots()
-	exempt := servesNothing || mayRepairLive || m.revertsLive() || s.mayReopenGates(m) || s.completesCASwitch(m)
+	mayRepairWithoutReboot := (m.Unavailable || m.Work().Reverts()) && !m.Work().Reboots()
+	exempt := servesNothing || mayRepairWithoutReboot || s.mayReopenGates(m) || s.completesCASwitch(m)
 
 	return blockIf(!exempt, s.Checks.Gates)
 }
@@ -380,10 +380,6 @@ func (s *scheduler) safe(m queued) nodeops.Blocker {
 func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
 	return blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
 }
-
-func (m queued) revertsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }
-
-func (m queued) urgentWithoutReboot() bool { return m.Work().Urgent() && !m.Work().Reboots() }
 
 // tierAfterWorkers is the control plane's tier while the Kubernetes CA is rotated.
 const tierAfterWorkers = math.MaxInt

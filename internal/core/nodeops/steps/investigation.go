@@ -8,6 +8,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // An application or an interruptible node can fail at any time, so a change is blamed only if the symptom follows it:
@@ -110,7 +111,7 @@ func compareStep(o *Operation) Decision {
 	case decided, o.superseded():
 		return storeOnly(s.End())
 	case len(o.Outages) > 0:
-		return storeOnly(s.WithMessage("the change is reverted on this node, to see whether these workloads recover without it: %s", namesOf(o.Outages)))
+		return storeOnly(s.WithMessage("the change is reverted on this node, to see whether these workloads recover without it: %s", prose.Names(o.Outages.Names())))
 	default:
 		return storeOnly(endComparison(o, ""))
 	}

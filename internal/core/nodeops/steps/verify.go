@@ -60,6 +60,7 @@ func (o *Operation) worstProblem() health.Check {
 func healthyPeriod(o *Operation) time.Duration {
 	// The first node of a pool runs the canary pod. Its workloads may differ, so success in another pool proves little.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
+	hasStaticPods := slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
 
 	switch work := &o.State.Record.Work; {
 	case o.isSecondAttempt():
@@ -72,7 +73,7 @@ func healthyPeriod(o *Operation) time.Duration {
 		return o.Timing.Stability
 	case work.Reboots():
 		return 0
-	case checksStaticPods(o) && !work.Light():
+	case hasStaticPods && !work.Light():
 		return o.Timing.Stability // the kubelet needs time to fetch the user's static pods
 	default:
 		return o.Timing.Settle

@@ -67,11 +67,6 @@ func checkOfOutages(outages nodeops.Outages) health.Check {
 	return check
 }
 
-// checksStaticPods reports whether the node has static pods of the user.
-func checksStaticPods(o *Operation) bool {
-	return slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
-}
-
 // recreatable returns the workloads that can come back after an eviction: all but the Pods that no known operator creates again.
 func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
 	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod && w.Operator == "" })
@@ -90,8 +85,6 @@ func withWorkloads(o *Operation, s nodeops.State, workloads []nodeops.Workload) 
 	return s
 }
 
-func namesOf(outages nodeops.Outages) string { return prose.Names(outages.Names()) }
-
 // awaitWorkloads ends the operation, by way of StepWorkloads if any workload may be unavailable.
 func awaitWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
@@ -106,11 +99,12 @@ func awaitWorkloads(o *Operation, s nodeops.State) nodeops.State {
 // workloadsStep waits for the affected workloads. It gives up early if the node's next work may be what repairs them.
 func workloadsStep(o *Operation) Decision {
 	s := o.State
+	editMayRepair := o.superseded() && len(o.relevantOutages()) > 0
 
 	switch {
 	case len(o.Outages) == 0, o.Settings.WorkloadsTimeout == 0:
 		return storeOnly(s.End())
-	case o.mustYieldToRevert(), mayRepairWorkloads(o):
+	case o.mustYieldToRevert(), editMayRepair:
 		s.Record.Verified = false
 
 		return storeOnly(s.End())
@@ -118,12 +112,7 @@ func workloadsStep(o *Operation) Decision {
 
 	s.Record.Workloads = o.Outages.Workloads()
 
-	return storeOnly(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
-}
-
-// mayRepairWorkloads reports whether the user has edited or deleted a running change that may have caused an outage.
-func mayRepairWorkloads(o *Operation) bool {
-	return len(o.relevantOutages()) > 0 && o.superseded()
+	return storeOnly(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, prose.Names(o.Outages.Names())))
 }
 
 // giveUpOnWorkloads ends the wait for workloads. It stops the rollout if the operation explains an outage. Otherwise
