@@ -65,6 +65,9 @@ func changeValue(format, from, to string) edit {
 	return edit{from: fmt.Sprintf(format, from), to: fmt.Sprintf(format, to)}
 }
 
+// Diff reports each change with its type, its location and what a node needs to apply it (Try: the node may lose its
+// network). An edit has the config before and after, where an omitted one is empty and "---" begins a document.
+// changeValue builds both from a format and two values.
 func TestDiffListsEachChangeWithItsTypePathAndEffect(t *testing.T) {
 	type change struct{ Type, Path, Effect string }
 
@@ -220,6 +223,9 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 	}
 }
 
+// A change of a volume's encryption keys needs a reboot. It is impossible unless a key that opens the volume stays
+// unchanged in its slot, because Talos would be locked out. Each case runs for each kind of volume, and losesKey is
+// whether VolumesLosingKeys must list that volume.
 func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testing.T) {
 	const (
 		secret                              = "hunter" // in both passphrases, and never in a message
@@ -279,6 +285,7 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 		}
 	}
 
+	// Two less obvious ways to change a volume's only key are impossible too.
 	for name, e := range map[string]edit{
 		"lock to STATE": changeValue("---{kind: VolumeConfig, name: EPHEMERAL, encryption: {provider: luks2, keys: [{slot: 0, nodeID: {}, %s}]}}", "", "lockToState: true"),
 		"move with a new passphrase": {
@@ -312,6 +319,9 @@ func TestChangesToAnUnloadableConfigAreClassifiedAsRebootOrImpossible(t *testing
 	}
 }
 
+// Some config changes do not reach what already exists in the cluster: turning Flannel off, for example, does not
+// delete its DaemonSet. The diff must have a note that tells the user so. changeValue takes a config format, the old
+// value and the new one.
 func TestDiffNotesChangesThatLeaveExistingKubernetesObjectsAsTheyAre(t *testing.T) {
 	const noNote = "no note"
 

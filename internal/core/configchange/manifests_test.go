@@ -13,7 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// ids are Talos's IDs of the changed manifests: a priority (99, or 05 for the CNI of Talos 1.13) and the name or URL.
+// A Kubernetes manifest in the machine config counts as changed, and gets a note for the user, only if its objects or
+// its URL change. Renaming it or moving it to a document does not count. ids are Talos's IDs of the changed manifests:
+// a priority (99, or 05 for the CNI of Talos 1.13) and the name or URL.
 func TestManifestIsAppliedAndNotedOnlyIfItsObjectsOrItsURLChange(t *testing.T) {
 	const (
 		configMap           = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: apps}}"

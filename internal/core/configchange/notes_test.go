@@ -20,17 +20,17 @@ func TestStorageChangeThatDoesLessOrMoreThanItSeemsGetsANote(t *testing.T) {
 		edit
 		want string
 	}{
-		"node tags":                {annotation("node.longhorn.io/default-node-tags"), "Longhorn reads its annotations only"},
+		"node tags":                {edit: annotation("node.longhorn.io/default-node-tags"), want: "Longhorn reads its annotations only"},
 		"disks":                    {annotation("node.longhorn.io/default-disks-config"), "Longhorn reads its annotations only"},
-		"another annotation":       {annotation("example.com/a"), ""},
-		"huge pages":               {changeValue("machine: {sysctls: {vm.nr_hugepages: '%s'}}", "1", "2"), "kubelet restarts"},
-		"huge pages in a document": {edit{to: "---{kind: SysctlConfig, params: {vm.nr_hugepages: '1'}}"}, "kubelet restarts"},
-		"moved huge pages":         {edit{from: "machine: {sysctls: {vm.nr_hugepages: '1'}}", to: "---{kind: SysctlConfig, params: {vm.nr_hugepages: '1', vm.swappiness: '1'}}"}, ""},
-		"install disk":             {changeValue("machine: {install: {disk: %s}}", "/dev/sda", "/dev/sdb"), "Talos stays on its disk"},
-		"installer image":          {changeValue("machine: {install: {image: %s}}", "a.example/i:1", "a.example/i:2"), ""},
-		"another sysctl":           {edit{to: "---{kind: SysctlConfig, params: {vm.swappiness: '1'}}"}, ""},
-		"growth to a share":        {changeValue(volume, "maxSize: 95%", "maxSize: 95%, grow: true"), "ignores a maxSize in percent"},
-		"growth to a size":         {changeValue(volume, "maxSize: 1GiB", "maxSize: 2GiB, grow: true"), ""},
+		"another annotation":       {edit: annotation("example.com/a"), want: ""},
+		"huge pages":               {edit: changeValue("machine: {sysctls: {vm.nr_hugepages: '%s'}}", "1", "2"), want: "kubelet restarts"},
+		"huge pages in a document": {edit: edit{to: "---{kind: SysctlConfig, params: {vm.nr_hugepages: '1'}}"}, want: "kubelet restarts"},
+		"moved huge pages":         {edit: edit{from: "machine: {sysctls: {vm.nr_hugepages: '1'}}", to: "---{kind: SysctlConfig, params: {vm.nr_hugepages: '1', vm.swappiness: '1'}}"}, want: ""},
+		"install disk":             {edit: changeValue("machine: {install: {disk: %s}}", "/dev/sda", "/dev/sdb"), want: "Talos stays on its disk"},
+		"installer image":          {edit: changeValue("machine: {install: {image: %s}}", "a.example/i:1", "a.example/i:2"), want: ""},
+		"another sysctl":           {edit: edit{to: "---{kind: SysctlConfig, params: {vm.swappiness: '1'}}"}, want: ""},
+		"growth to a share":        {edit: changeValue(volume, "maxSize: 95%", "maxSize: 95%, grow: true"), want: "ignores a maxSize in percent"},
+		"growth to a size":         {edit: changeValue(volume, "maxSize: 1GiB", "maxSize: 2GiB, grow: true"), want: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := strings.Join(test.diff(t).Notes(), "; "); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {

@@ -10,6 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Revert returns a config that undoes a change, except for the parts that are unsafe or impossible to undo. It reports
+// those parts separately.
 func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 	const (
 		apiServer = "cluster: {apiServer: {image: 'r.example:5000/kube-apiserver:%s'}}"

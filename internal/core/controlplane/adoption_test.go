@@ -45,6 +45,8 @@ func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 	}
 }
 
+// For a healthy control plane with spec.origin Adopted, the plan first records that the adoption is complete. Once that
+// is recorded (Adopted), it scales like any other.
 func TestCompletedAdoptionIsRecordedBeforeScalingResumes(t *testing.T) {
 	t.Parallel()
 
@@ -55,6 +57,8 @@ func TestCompletedAdoptionIsRecordedBeforeScalingResumes(t *testing.T) {
 	plansReason(t, edited(s, wantReplicas(5)), controlplanev1.PlanScalingUpReason)
 }
 
+// A control-plane Machine with another owner does not count as a replica. The plan must not create a Machine in its
+// place: it reports an incomplete adoption and names that Machine.
 func TestNoMachineIsCreatedWhileOneHasAnotherOwner(t *testing.T) {
 	t.Parallel()
 

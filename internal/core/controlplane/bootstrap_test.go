@@ -52,13 +52,13 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	secondMember := func(s *controlplane.Snapshot) { s.Machines = append(s.Machines, healthyReplicas(2).Machines[cp02]) }
 
 	checkDecisions(t, map[string]planCase{
-		"hook removed": {healthyReplicas(1), hookRemoved, wait(controlplanev1.PlanMachineDeletingReason)},
-		"hook removed, and its etcd has another member": {healthyReplicas(1), with(hookRemoved, secondMember), restoresHook},
-		"hook kept, so its etcd will last":              {healthyReplicas(1), with(hookRemoved, func(s *controlplane.Snapshot) { s.Machines[cp01].Hook = true }), recordsBootstrapDone("cp01")},
-		"initialized earlier, and its hook was removed": {healthyReplicas(1), with(hookRemoved, func(s *controlplane.Snapshot) {
+		"hook removed": {start: healthyReplicas(1), change: hookRemoved, want: wait(controlplanev1.PlanMachineDeletingReason)},
+		"hook removed, and its etcd has another member": {start: healthyReplicas(1), change: with(hookRemoved, secondMember), want: restoresHook},
+		"hook kept, so its etcd will last":              {start: healthyReplicas(1), change: with(hookRemoved, func(s *controlplane.Snapshot) { s.Machines[cp01].Hook = true }), want: recordsBootstrapDone("cp01")},
+		"initialized earlier, and its hook was removed": {start: healthyReplicas(1), change: with(hookRemoved, func(s *controlplane.Snapshot) {
 			s.ControlPlane.Bootstrap.Record.Done = true
 			s.ControlPlane.BundleBootstrap.Record.Done = true
-		}), restoresHook},
+		}), want: restoresHook},
 	})
 }
 
@@ -79,17 +79,17 @@ func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {
 		"never called":                                         {healthyReplicas(2), recorded, callsBootstrapOnCP01},
 		"called a moment ago":                                  {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(time.Second)), wait(controlplanev1.PlanBootstrappingReason)},
 		"called just within BootstrapWait":                     {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(controlplane.BootstrapWait-time.Nanosecond)), wait(controlplanev1.PlanBootstrappingReason)},
-		"called BootstrapWait ago: it is retried":              {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(controlplane.BootstrapWait)), callsBootstrapOnCP01},
+		"called BootstrapWait ago: it is retried":              {start: healthyReplicas(2), change: with(recorded, bootstrapCalledOnCP01(controlplane.BootstrapWait)), want: callsBootstrapOnCP01},
 		"called, and now unreachable":                          {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(time.Minute), unreachable(cp01)), wait(controlplanev1.PlanBootstrappingReason)},
-		"called long ago, and now unreachable":                 {healthyReplicas(2), with(recorded, bootstrapCalledOnCP01(time.Hour), unreachable(cp01)), wait(controlplanev1.PlanBootstrapUnprovenReason)},
-		"only on the control plane: it is copied first":        {healthyReplicas(2), onlyOnControlPlane, recordsBootstrapOn("cp01")},
-		"only on the Secret: it is copied first":               {healthyReplicas(2), onlyOnSecret, recordsBootstrapOn("cp01")},
+		"called long ago, and now unreachable":                 {start: healthyReplicas(2), change: with(recorded, bootstrapCalledOnCP01(time.Hour), unreachable(cp01)), want: wait(controlplanev1.PlanBootstrapUnprovenReason)},
+		"only on the control plane: it is copied first":        {start: healthyReplicas(2), change: onlyOnControlPlane, want: recordsBootstrapOn("cp01")},
+		"only on the Secret: it is copied first":               {start: healthyReplicas(2), change: onlyOnSecret, want: recordsBootstrapOn("cp01")},
 		"cp01 is gone":                                         {healthyReplicas(2), with(recorded, cp01Gone), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
-		"cp01 is gone, and the control plane has the record":   {healthyReplicas(2), with(onlyOnControlPlane, cp01Gone), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
-		"cp01 is gone, and the Secret has the record":          {healthyReplicas(2), with(onlyOnSecret, cp01Gone), wait(controlplanev1.PlanBootstrapMachineGoneReason)},
-		"cp01 is gone, and the user removed both records":      {healthyReplicas(2), with(withoutEtcdDataOrRecord, cp01Gone), recordsBootstrapOn("cp02")},
-		"another is deleted, and leaves etcd if it has joined": {healthyReplicas(2), with(recorded, deletingAtEtcdHook(cp02)), callsBootstrapOnCP01},
-		"another is deleted without the hook":                  {healthyReplicas(2), with(recorded, deletedUpTo(cp02, deletionStarted), withoutEtcdHook(cp02)), wait(controlplanev1.PlanMachineDeletingReason)},
-		"no record, and another is deleted without the hook":   {healthyReplicas(2), with(withoutEtcdDataOrRecord, deletedUpTo(cp02, deletionStarted), withoutEtcdHook(cp02)), wait(controlplanev1.PlanMachineDeletingReason)},
+		"cp01 is gone, and the control plane has the record":   {start: healthyReplicas(2), change: with(onlyOnControlPlane, cp01Gone), want: wait(controlplanev1.PlanBootstrapMachineGoneReason)},
+		"cp01 is gone, and the Secret has the record":          {start: healthyReplicas(2), change: with(onlyOnSecret, cp01Gone), want: wait(controlplanev1.PlanBootstrapMachineGoneReason)},
+		"cp01 is gone, and the user removed both records":      {start: healthyReplicas(2), change: with(withoutEtcdDataOrRecord, cp01Gone), want: recordsBootstrapOn("cp02")},
+		"another is deleted, and leaves etcd if it has joined": {start: healthyReplicas(2), change: with(recorded, deletingAtEtcdHook(cp02)), want: callsBootstrapOnCP01},
+		"another is deleted without the hook":                  {start: healthyReplicas(2), change: with(recorded, deletedUpTo(cp02, deletionStarted), withoutEtcdHook(cp02)), want: wait(controlplanev1.PlanMachineDeletingReason)},
+		"no record, and another is deleted without the hook":   {start: healthyReplicas(2), change: with(withoutEtcdDataOrRecord, deletedUpTo(cp02, deletionStarted), withoutEtcdHook(cp02)), want: wait(controlplanev1.PlanMachineDeletingReason)},
 	})
 }

@@ -160,13 +160,13 @@ func checkDecisions(t *testing.T, cases map[string]planCase) {
 
 func TestNothingIsDoneWhileUpToDatePausedOrWithoutACluster(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
-		"steady state":          {healthyReplicas(3), unchanged, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
-		"no Cluster":            {healthyReplicas(3), func(s *controlplane.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
-		"the Cluster is paused": {healthyReplicas(3), func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
-		"the control plane is paused, even though it is deleted": {healthyReplicas(3), func(s *controlplane.Snapshot) {
+		"steady state":          {start: healthyReplicas(3), change: unchanged, want: decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
+		"no Cluster":            {start: healthyReplicas(3), change: func(s *controlplane.Snapshot) { s.Cluster = nil }, want: wait(controlplanev1.PlanClusterMissingReason)},
+		"the Cluster is paused": {start: healthyReplicas(3), change: func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, want: wait(controlplanev1.PlanPausedReason)},
+		"the control plane is paused, even though it is deleted": {start: healthyReplicas(3), change: func(s *controlplane.Snapshot) {
 			s.ControlPlane.Paused = true
 			s.ControlPlane.Deleting = true
-		}, wait(controlplanev1.PlanPausedReason)},
+		}, want: wait(controlplanev1.PlanPausedReason)},
 	})
 }
 
@@ -176,27 +176,29 @@ func TestNothingIsDoneWhileUpToDatePausedOrWithoutACluster(t *testing.T) {
 // contract: orphans are adopted, and the hook is restored.
 func TestMachineRegainsAMissingOwnerHookOrRecord(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
-		"a Machine without an owner": {healthyReplicas(3), withoutOwner(cp02), decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason}},
+		"a Machine without an owner": {start: healthyReplicas(3), change: withoutOwner(cp02), want: decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason}},
 		"a deleting Machine without an owner waits for its hook": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp02), withoutOwner(cp02)), decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp02), withoutOwner(cp02)), want: decision{controlplane.AdoptMachine{Machine: "cp02"}, controlplanev1.PlanAdoptingReason},
 		},
 		"a Machine without the etcd hook": {
-			healthyReplicas(3), withoutEtcdHook(cp02), decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
+			start: healthyReplicas(3), change: withoutEtcdHook(cp02), want: decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
 		"a member that is not recorded": {
-			healthyReplicas(3), func(s *controlplane.Snapshot) { s.Machines[cp02].RecordedMembers = nil },
-			decision{controlplane.RecordMember{Machine: "cp02", Member: cp02Member}, controlplanev1.PlanRecordingReason},
+			start: healthyReplicas(3), change: func(s *controlplane.Snapshot) { s.Machines[cp02].RecordedMembers = nil },
+			want: decision{controlplane.RecordMember{Machine: "cp02", Member: cp02Member}, controlplanev1.PlanRecordingReason},
 		},
 		"an address that is not recorded": {
-			healthyReplicas(3), noEtcdDataOrRecordedMember(cp02), decision{controlplane.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
+			start: healthyReplicas(3), change: noEtcdDataOrRecordedMember(cp02), want: decision{controlplane.RecordAddress{Machine: "cp02"}, controlplanev1.PlanRecordingReason},
 		},
 		"hook removed by a user while it is a member": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp02), withoutEtcdHook(cp02)), decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp02), withoutEtcdHook(cp02)), want: decision{controlplane.AddHook{Machine: "cp02"}, controlplanev1.PlanProtectingReason},
 		},
 	})
 }
 
-// ReleaseHooks removes the etcd hook of Machines. ReleaseControlPlane removes the finalizer of the control plane.
+// A control plane can be deleted without its Machines (--cascade=orphan). The plan waits until the garbage collector
+// has orphaned them, then removes their etcd hooks (ReleaseHooks), and finally removes its own finalizer
+// (ReleaseControlPlane). It does not wait for workers.
 func TestDeletedControlPlaneReleasesMachinesThatItNoLongerOwns(t *testing.T) {
 	cascadeOrphan := func(s *controlplane.Snapshot) { s.ControlPlane.Orphaning = true }
 	withWorker := func(s *controlplane.Snapshot) { s.Workers = []string{"w-1"} }
@@ -204,29 +206,29 @@ func TestDeletedControlPlaneReleasesMachinesThatItNoLongerOwns(t *testing.T) {
 
 	checkDecisions(t, map[string]planCase{
 		"the garbage collector is still orphaning its Machines": {
-			healthyReplicas(3), with(controlPlaneDeleting, cascadeOrphan), wait(controlplanev1.PlanDeletingReason),
+			start: healthyReplicas(3), change: with(controlPlaneDeleting, cascadeOrphan), want: wait(controlplanev1.PlanDeletingReason),
 		},
 		"the garbage collector is still orphaning its Machines, one of which is deleted": {
-			healthyReplicas(3), with(controlPlaneDeleting, cascadeOrphan, withWorker, deletingAtEtcdHook(cp02)), wait(controlplanev1.PlanDeletingReason),
+			start: healthyReplicas(3), change: with(controlPlaneDeleting, cascadeOrphan, withWorker, deletingAtEtcdHook(cp02)), want: wait(controlplanev1.PlanDeletingReason),
 		},
 		"the control plane was deleted without its Machines, and workers exist": {
-			healthyReplicas(1), with(controlPlaneDeleting, withWorker, withoutOwner(cp01)),
-			decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
+			start: healthyReplicas(1), change: with(controlPlaneDeleting, withWorker, withoutOwner(cp01)),
+			want: decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
 		},
 		"the deleting control plane has no Machine, and workers exist": {
-			healthyReplicas(1), with(controlPlaneDeleting, withWorker, noMachines), decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
+			start: healthyReplicas(1), change: with(controlPlaneDeleting, withWorker, noMachines), want: decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and its Cluster never had infrastructure": {
-			healthyReplicas(1), with(uninitializedWithoutRecord, controlPlaneDeleting, noMachines, noInfrastructure),
-			decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
+			start: healthyReplicas(1), change: with(uninitializedWithoutRecord, controlPlaneDeleting, noMachines, noInfrastructure),
+			want: decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and a Machine with the hook has lost its owner": {
-			healthyReplicas(3), with(controlPlaneDeleting, withoutOwner(cp02), onlyCP02Left),
-			decision{controlplane.ReleaseHooks{Machines: []string{"cp02"}}, controlplanev1.PlanDeletingReason},
+			start: healthyReplicas(3), change: with(controlPlaneDeleting, withoutOwner(cp02), onlyCP02Left),
+			want: decision{controlplane.ReleaseHooks{Machines: []string{"cp02"}}, controlplanev1.PlanDeletingReason},
 		},
 		"the control plane is deleted, and a Machine has lost its owner and its hook": {
-			healthyReplicas(3), with(controlPlaneDeleting, withoutOwner(cp02), withoutEtcdHook(cp02), onlyCP02Left),
-			decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
+			start: healthyReplicas(3), change: with(controlPlaneDeleting, withoutOwner(cp02), withoutEtcdHook(cp02), onlyCP02Left),
+			want: decision{controlplane.ReleaseControlPlane{}, controlplanev1.PlanDeletingReason},
 		},
 	})
 }
@@ -245,23 +247,23 @@ func TestMissingBootstrapRecordIsCopiedAndAnInvalidOneIsReported(t *testing.T) {
 
 	checkDecisions(t, map[string]planCase{
 		"only the Secret has the record": {
-			healthyReplicas(3), records(noRecord, bootstrapDoneOn("cp01")), recordsBootstrapDone("cp01"),
+			start: healthyReplicas(3), change: records(noRecord, bootstrapDoneOn("cp01")), want: recordsBootstrapDone("cp01"),
 		},
-		"records that differ are reported when nothing else is to do": {healthyReplicas(3), recordsDiffer, wait(controlplanev1.PlanBootstrapRecordInvalidReason)},
+		"records that differ are reported when nothing else is to do": {start: healthyReplicas(3), change: recordsDiffer, want: wait(controlplanev1.PlanBootstrapRecordInvalidReason)},
 		"a record that cannot be read": {
-			healthyReplicas(3), records(controlplane.ParseBootstrapMark("{}", true), bootstrapDoneOn("cp01")),
-			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
+			start: healthyReplicas(3), change: records(controlplane.ParseBootstrapMark("{}", true), bootstrapDoneOn("cp01")),
+			want: wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"records that differ do not block scaling up an initialized cluster": {
-			healthyReplicas(3), with(recordsDiffer, wantReplicas(5)), decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason},
+			start: healthyReplicas(3), change: with(recordsDiffer, wantReplicas(5)), want: decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"records differ, and initialization is unknown": {
-			healthyReplicas(3), with(uninitializedWithoutRecord, records(bootstrapPendingOn("cp01"), bootstrapPendingOn("cp02")), deletingAtEtcdHook(cp03)),
-			wait(controlplanev1.PlanBootstrapRecordInvalidReason),
+			start: healthyReplicas(3), change: with(uninitializedWithoutRecord, records(bootstrapPendingOn("cp01"), bootstrapPendingOn("cp02")), deletingAtEtcdHook(cp03)),
+			want: wait(controlplanev1.PlanBootstrapRecordInvalidReason),
 		},
 		"only the control plane has the record, and the Secret is gone": {
-			healthyReplicas(3), with(noSecrets, records(bootstrapDoneOn("cp01"), noRecord)),
-			decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason},
+			start: healthyReplicas(3), change: with(noSecrets, records(bootstrapDoneOn("cp01"), noRecord)),
+			want: decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason},
 		},
 	})
 }
@@ -271,29 +273,32 @@ func TestMissingBootstrapRecordIsCopiedAndAnInvalidOneIsReported(t *testing.T) {
 func TestEtcdBootstrapWaitsForSecretsAndForEveryMachineThatMayHaveData(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
 		"cp01 had an address before a move, so it may have data": {
-			edited(healthyReplicas(2), withoutEtcdDataOrRecord), func(s *controlplane.Snapshot) {
+			start: edited(healthyReplicas(2), withoutEtcdDataOrRecord), change: func(s *controlplane.Snapshot) {
 				s.Machines[cp01].Addresses = nil
 				s.Machines[cp01].Etcd = etcd.View{}
 			},
-			wait(controlplanev1.PlanBootstrapUnprovenReason),
+			want: wait(controlplanev1.PlanBootstrapUnprovenReason),
 		},
 		"cp01 never had an address, so it has no data": {
-			edited(healthyReplicas(2), withoutEtcdDataOrRecord), func(s *controlplane.Snapshot) {
+			start: edited(healthyReplicas(2), withoutEtcdDataOrRecord), change: func(s *controlplane.Snapshot) {
 				s.Machines[cp01].Addresses = nil
 				s.Machines[cp01].Etcd = etcd.View{}
 				s.Machines[cp01].HadAddress = false
 				s.Machines[cp01].AddressRecorded = false
 			},
-			recordsBootstrapOn("cp02"),
+			want: recordsBootstrapOn("cp02"),
 		},
-		"not bootstrapped, and the secrets are gone": {healthyReplicas(1), with(withoutEtcdDataOrRecord, noSecrets), wait(controlplanev1.PlanWaitingForSecretsReason)},
+		"not bootstrapped, and the secrets are gone": {start: healthyReplicas(1), change: with(withoutEtcdDataOrRecord, noSecrets), want: wait(controlplanev1.PlanWaitingForSecretsReason)},
 		"hook removed before initialization, with etcd data": {
-			healthyReplicas(1), with(uninitializedWithoutRecord, deletingAtEtcdHook(cp01), withoutEtcdHook(cp01)), wait(controlplanev1.PlanMachineDeletingReason),
+			start: healthyReplicas(1), change: with(uninitializedWithoutRecord, deletingAtEtcdHook(cp01), withoutEtcdHook(cp01)), want: wait(controlplanev1.PlanMachineDeletingReason),
 		},
 	})
 }
 
-// Each removal is requested through the newest healthy Machine.
+// A deleting Machine's node can still join etcd, even after its pre-terminate hook was removed (pastHook). The plan
+// removes such a member, so that it does not count against quorum once the node is gone. It waits if the member may
+// instead belong to another Machine, until that is known or OrphanGrace has passed. Through is the newest healthy
+// Machine, which serves the call.
 func TestMemberThatJoinedDuringADeletionIsRemovedUnlessItMayBelongToAnotherMachine(t *testing.T) {
 	// cp04 is past its hook and unreachable. cp03 is starting and reports no member yet, so its learner matches no Machine.
 	learnerUnmatchedFor := func(age time.Duration) edit {
@@ -307,78 +312,82 @@ func TestMemberThatJoinedDuringADeletionIsRemovedUnlessItMayBelongToAnotherMachi
 
 	checkDecisions(t, map[string]planCase{
 		"hook removed without a member, and its node joins while its infrastructure is deleted": {
-			healthyReplicas(2), with(deletedUpTo(cp02, pastHook), withoutEtcdHook(cp02), noMemberOrAddressRecorded(cp02)),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: cp02Member, Through: "cp01"}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(2), change: with(deletedUpTo(cp02, pastHook), withoutEtcdHook(cp02), noMemberOrAddressRecorded(cp02)),
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: cp02Member, Through: "cp01"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"hook removed without a member, and its unreachable node has joined under another name": {
-			healthyReplicas(3), with(deletedUpTo(cp03, pastHook), withoutEtcdHook(cp03), noMemberOrAddressRecorded(cp03), unreachable(cp03),
+			start: healthyReplicas(3), change: with(deletedUpTo(cp03, pastHook), withoutEtcdHook(cp03), noMemberOrAddressRecorded(cp03), unreachable(cp03),
 				withMember(cp03Member, func(m *etcd.Member) {
 					m.Name = "unknown-hostname"
 					m.PeerURLs = []string{"https://172.16.0.9:2380"}
 				})),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"hook removed without a member, and one is being added for a starting machine": {
-			healthyReplicas(4), learnerUnmatchedFor(justNow), wait(controlplanev1.PlanMachineDeletingReason),
+			start: healthyReplicas(4), change: learnerUnmatchedFor(justNow), want: wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"hook removed without a member, one was added long ago, and another machine is starting": {
-			healthyReplicas(4), learnerUnmatchedFor(controlplane.OrphanGrace),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(4), change: learnerUnmatchedFor(controlplane.OrphanGrace),
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"an unreachable machine is deleted, and a member is being added for a starting one": {
-			healthyReplicas(4), with(learnerUnmatchedFor(justNow), deletingAtEtcdHook(cp04), func(s *controlplane.Snapshot) { s.Machines[cp04].Hook = true }),
-			wait(controlplanev1.PlanEtcdUnaccountedReason),
+			start: healthyReplicas(4), change: with(learnerUnmatchedFor(justNow), deletingAtEtcdHook(cp04), func(s *controlplane.Snapshot) { s.Machines[cp04].Hook = true }),
+			want: wait(controlplanev1.PlanEtcdUnaccountedReason),
 		},
 		"an unreachable machine is deleted, and a member may belong to another that is draining": {
-			healthyReplicas(4), with(onlyAddressRecorded(cp03, cp04), unreachable(cp03, cp04), deletedUpTo(cp03, draining), deletingAtEtcdHook(cp04),
+			start: healthyReplicas(4), change: with(onlyAddressRecorded(cp03, cp04), unreachable(cp03, cp04), deletedUpTo(cp03, draining), deletingAtEtcdHook(cp04),
 				etcdListsOnly(cp01Member, cp02Member, cp03Member), withMember(cp03Member, named("unknown-hostname"))),
-			wait(controlplanev1.PlanMachineDeletingReason),
+			want: wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"two hooks are removed, and the second node has joined since": {
-			healthyReplicas(4), with(deletedUpTo(cp03, pastHook), deletedUpTo(cp04, pastHook), withoutEtcdHook(cp03, cp04), noMemberOrAddressRecorded(cp03, cp04),
+			start: healthyReplicas(4), change: with(deletedUpTo(cp03, pastHook), deletedUpTo(cp04, pastHook), withoutEtcdHook(cp03, cp04), noMemberOrAddressRecorded(cp03, cp04),
 				etcdListsOnly(cp01Member, cp02Member, cp04Member), noEtcdDataOrRecordedMember(cp03)),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp04Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp04Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"a deleted machine was reset, rejoined with another address, and is unreachable": {
-			healthyReplicas(3), with(unreachable(cp03), healthUnknown(cp03), deletingAtEtcdHook(cp03),
+			start: healthyReplicas(3), change: with(unreachable(cp03), healthUnknown(cp03), deletingAtEtcdHook(cp03),
 				withMember(cp03Member, func(m *etcd.Member) {
 					m.ID = rejoinedMember
 					m.PeerURLs = []string{"https://10.0.0.44:2380"}
 				})),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: rejoinedMember, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: rejoinedMember, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 	})
 }
 
-// cp01 leads etcd. cp03, the newest Machine, gets the leadership or serves the removal call.
+// The etcd leader on a deleting Machine first transfers its leadership. If that fails, it leaves etcd anyway, and if
+// that fails too, another Machine removes it. cp01 leads at the start. cp03, the newest Machine, gets the leadership or
+// serves the removal call.
 func TestDeletedLeaderForwardsLeadershipOrElseLeavesOrIsRemoved(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
 		"the leader is deleted": {
-			healthyReplicas(3), deletingAtEtcdHook(cp01), decision{controlplane.ForwardLeadership{Machine: "cp01", From: cp01Member, To: cp03Member}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: deletingAtEtcdHook(cp01), want: decision{controlplane.ForwardLeadership{Machine: "cp01", From: cp01Member, To: cp03Member}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"only its own node reports that it leads": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp02), func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd.Leader = cp02Member }),
-			decision{controlplane.ForwardLeadership{Machine: "cp02", From: cp02Member, To: cp03Member}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp02), func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd.Leader = cp02Member }),
+			want: decision{controlplane.ForwardLeadership{Machine: "cp02", From: cp02Member, To: cp03Member}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"a deleted leader cannot transfer leadership": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp01), leadershipTransferFailed(cp01)), decision{controlplane.LeaveEtcd{Machine: "cp01", Member: cp01Member}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp01), leadershipTransferFailed(cp01)), want: decision{controlplane.LeaveEtcd{Machine: "cp01", Member: cp01Member}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"a deleted leader can neither transfer leadership nor leave": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp01), leadershipTransferFailed(cp01), etcdLeaveFailed(cp01)),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp01", Member: cp01Member, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp01), leadershipTransferFailed(cp01), etcdLeaveFailed(cp01)),
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp01", Member: cp01Member, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 	})
 }
 
+// A deleting Machine's member stays in etcd while another Machine reboots, because two missing members could break
+// quorum. Its own reboot is no obstacle, and a Machine whose member has already left needs no wait.
 func TestMemberDoesNotLeaveEtcdDuringAnOperationOnAnotherMachine(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
-		"one is deleted during an operation on another": {healthyReplicas(3), with(deletingAtEtcdHook(cp02), rebooting(cp03)), wait(controlplanev1.PlanOperationRunningReason)},
+		"one is deleted during an operation on another": {start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp02), rebooting(cp03)), want: wait(controlplanev1.PlanOperationRunningReason)},
 		"one is deleted during its own operation": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp02), rebooting(cp02)), decision{controlplane.LeaveEtcd{Machine: "cp02", Member: cp02Member}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp02), rebooting(cp02)), want: decision{controlplane.LeaveEtcd{Machine: "cp02", Member: cp02Member}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"one that has left etcd is deleted during an operation on another": {
-			healthyReplicas(3), with(deletingAtEtcdHook(cp02), reportsNoEtcdData(cp02), etcdListsOnly(cp01Member, cp03Member), rebooting(cp03)),
-			decision{controlplane.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason},
+			start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp02), reportsNoEtcdData(cp02), etcdListsOnly(cp01Member, cp03Member), rebooting(cp03)),
+			want: decision{controlplane.ReleaseHook{Machine: "cp02"}, controlplanev1.PlanReleasingReason},
 		},
 	})
 }

@@ -185,6 +185,9 @@ func TestEveryTalosConfigFieldIsComparedForRollout(t *testing.T) {
 	check.Equal(t, jsonPaths, controlplane.ConfigFields())
 }
 
+// MachineOf converts a Cluster API Machine into the planner's view of it. Ours means that this control plane owns it,
+// and Orphan that nothing does. Hook is the etcd pre-terminate hook, and AtHook means that the deletion waits for such
+// hooks. Addresses are sorted, unique IP addresses.
 func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 	t.Parallel()
 
@@ -282,6 +285,8 @@ func TestInvalidMachineAnnotationIsNamedInTheError(t *testing.T) {
 	}
 }
 
+// A Machine's annotation lists the etcd member IDs that it has had, oldest first. FormatMembers appends an ID to that
+// list, and keeps at most eight.
 func TestOnlyTheLatestEightEtcdMemberIDsAreRecorded(t *testing.T) {
 	t.Parallel()
 

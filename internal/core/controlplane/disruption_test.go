@@ -10,7 +10,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// maxSurge defaults to 1. Each removal is requested through the newest healthy Machine.
+// The deletion of cp02 is held until its volume replicas can move to another storage node. That must not deadlock the
+// control plane: the plan creates one extra (surge) Machine if maxSurge allows, which it does by default, and
+// remediates it if it never joins. It also removes a dead etcd member if the others have quorum. Through is the newest
+// healthy Machine, which serves the call.
 func TestDeletionHeldByStorageStillAllowsOneSurgeMachineAndTheRemovalOfDeadMembers(t *testing.T) {
 	cp02DeletionNeedsStorageNode := func(s *controlplane.Snapshot) {
 		markDeleting(s, cp02, deletionStarted)
@@ -33,28 +36,28 @@ func TestDeletionHeldByStorageStillAllowsOneSurgeMachineAndTheRemovalOfDeadMembe
 
 	checkDecisions(t, map[string]planCase{
 		"a surge Machine that never joins is remediated": {
-			healthyReplicas(3), surgeMachineNeverJoined, decision{controlplane.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
+			start: healthyReplicas(3), change: surgeMachineNeverJoined, want: decision{controlplane.DeleteMachine{Machine: "cp04"}, controlplanev1.PlanRemediatingReason},
 		},
-		"that surge Machine is not remediated without quorum": {healthyReplicas(3), with(surgeMachineNeverJoined, unreachable(cp01, cp03)), wait(controlplanev1.PlanMachineDeletingReason)},
+		"that surge Machine is not remediated without quorum": {start: healthyReplicas(3), change: with(surgeMachineNeverJoined, unreachable(cp01, cp03)), want: wait(controlplanev1.PlanMachineDeletingReason)},
 		"a Machine with a healthy member is not remediated": {
-			healthyReplicas(4), with(wantReplicas(3), cp02DeletionNeedsStorageNode, deadAndMarkedForRemediation(cp04), etcdMemberHealthy(cp04)), wait(controlplanev1.PlanMachineDeletingReason),
+			start: healthyReplicas(4), change: with(wantReplicas(3), cp02DeletionNeedsStorageNode, deadAndMarkedForRemediation(cp04), etcdMemberHealthy(cp04)), want: wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"a held Machine loses its dead member": {
-			healthyReplicas(3), with(dead(cp02), cp02DeletionNeedsStorageNode),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: cp02Member, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: with(dead(cp02), cp02DeletionNeedsStorageNode),
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: cp02Member, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
-		"a held Machine keeps a member that only missed a probe": {healthyReplicas(3), with(cp02DeletionNeedsStorageNode, func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd = etcd.View{} }), wait(controlplanev1.PlanMachineDeletingReason)},
-		"a held Machine keeps its dead member without quorum":    {healthyReplicas(3), with(dead(cp02, cp03), cp02DeletionNeedsStorageNode), wait(controlplanev1.PlanMachineDeletingReason)},
-		"a surge Machine is created for the volume replicas":     {healthyReplicas(3), cp02DeletionNeedsStorageNode, decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason}},
+		"a held Machine keeps a member that only missed a probe": {start: healthyReplicas(3), change: with(cp02DeletionNeedsStorageNode, func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd = etcd.View{} }), want: wait(controlplanev1.PlanMachineDeletingReason)},
+		"a held Machine keeps its dead member without quorum":    {start: healthyReplicas(3), change: with(dead(cp02, cp03), cp02DeletionNeedsStorageNode), want: wait(controlplanev1.PlanMachineDeletingReason)},
+		"a surge Machine is created for the volume replicas":     {start: healthyReplicas(3), change: cp02DeletionNeedsStorageNode, want: decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason}},
 		"there is only one surge Machine":                        {healthyReplicas(4), with(cp02DeletionNeedsStorageNode, wantReplicas(3)), wait(controlplanev1.PlanMachineDeletingReason)},
 		"maxSurge 0 allows none":                                 {healthyReplicas(3), with(cp02DeletionNeedsStorageNode, maxSurgeZero), wait(controlplanev1.PlanMachineDeletingReason)},
 		"an obstacle other than capacity creates no Machine": {
-			healthyReplicas(3), with(cp02DeletionNeedsStorageNode, func(s *controlplane.Snapshot) { s.Machines[cp02].NeedsStorageNode = false }),
-			wait(controlplanev1.PlanMachineDeletingReason),
+			start: healthyReplicas(3), change: with(cp02DeletionNeedsStorageNode, func(s *controlplane.Snapshot) { s.Machines[cp02].NeedsStorageNode = false }),
+			want: wait(controlplanev1.PlanMachineDeletingReason),
 		},
 		"a dead member is removed during an operation on another Machine": {
-			healthyReplicas(3), with(unreachable(cp02), deletingAtEtcdHook(cp02), rebooting(cp01)),
-			decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: cp02Member, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
+			start: healthyReplicas(3), change: with(unreachable(cp02), deletingAtEtcdHook(cp02), rebooting(cp01)),
+			want: decision{controlplane.RemoveEtcdMember{Machine: "cp02", Member: cp02Member, Through: "cp03"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 	})
 }

@@ -90,6 +90,8 @@ func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T
 	}
 }
 
+// By default, the plan replaces an outdated Machine, and begins by creating a new one. With the InPlace strategy it
+// waits instead, because node operations update the Machine.
 func TestRolloutReplacesMachinesUnlessTheStrategyTypeIsInPlace(t *testing.T) {
 	t.Parallel()
 
@@ -98,10 +100,10 @@ func TestRolloutReplacesMachinesUnlessTheStrategyTypeIsInPlace(t *testing.T) {
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"no strategy": {healthyReplicas(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{})), decision{controlplane.CreateMachine{}, controlplanev1.PlanRollingOutReason}},
-		"InPlace":     {healthyReplicas(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{Type: inPlace})), wait(controlplanev1.PlanInPlaceReason)},
+		"no strategy": {start: healthyReplicas(3), change: with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{})), want: decision{controlplane.CreateMachine{}, controlplanev1.PlanRollingOutReason}},
+		"InPlace":     {start: healthyReplicas(3), change: with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{Type: inPlace})), want: wait(controlplanev1.PlanInPlaceReason)},
 		"an inPlace setting implies the type": {
-			healthyReplicas(3), with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}})), wait(controlplanev1.PlanInPlaceReason),
+			start: healthyReplicas(3), change: with(outdated(cp01), strategy(controlplanev1.RolloutStrategy{InPlace: controlplanev1.InPlaceUpdate{Fallback: controlplanev1.NoFallback}})), want: wait(controlplanev1.PlanInPlaceReason),
 		},
 	})
 }

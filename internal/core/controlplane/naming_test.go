@@ -10,7 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// .random is x7k2p. A name longer than 63 characters is cut to 58, and .random is appended.
+// A Machine's name is rendered from the naming template, here with .random set to x7k2p. A name longer than 63
+// characters is cut to 58, and .random is appended to keep it unique. CheckNaming must accept each of these templates.
 func TestMachineNameFollowsTheTemplate(t *testing.T) {
 	t.Parallel()
 
@@ -43,33 +44,33 @@ func TestInvalidNamingTemplateIsRejected(t *testing.T) {
 	t.Parallel()
 
 	cases := map[string]struct{ template, wantError string }{
-		"not a template":                 {"{{ .random", "unclosed action"},
-		"nothing random":                 {"{{ .cluster.name }}", "must contain {{ .random }}"},
-		"random in a dead branch":        {`cp{{ if false }}{{ .random }}{{ end }}`, "must contain {{ .random }}"},
-		"another provider's name":        {"{{ .kubeadmControlPlane.name }}-{{ .random }}", "the variables are .cluster.name, .talosControlPlane.name and .random"},
-		"an unknown function":            {"{{ lower .random }}", `function "lower" not defined`},
+		"not a template":                 {template: "{{ .random", wantError: "unclosed action"},
+		"nothing random":                 {template: "{{ .cluster.name }}", wantError: "must contain {{ .random }}"},
+		"random in a dead branch":        {template: `cp{{ if false }}{{ .random }}{{ end }}`, wantError: "must contain {{ .random }}"},
+		"another provider's name":        {template: "{{ .kubeadmControlPlane.name }}-{{ .random }}", wantError: "the variables are .cluster.name, .talosControlPlane.name and .random"},
+		"an unknown function":            {template: "{{ lower .random }}", wantError: `function "lower" not defined`},
 		"upper case":                     {"CP-{{ .random }}", `it generates the invalid name "CP-aaaaa"`},
-		"a dash at the end":              {"cp-{{ .random }}-", `it generates the invalid name "cp-aaaaa-"`},
+		"a dash at the end":              {template: "cp-{{ .random }}-", wantError: `it generates the invalid name "cp-aaaaa-"`},
 		"a loop":                         {"{{ range 1000000000000 }}{{ end }}{{ .random }}", "is not allowed"},
-		"a loop in an if":                {"{{ if true }}x{{ else }}{{ range 9 }}{{ end }}{{ end }}{{ .random }}", "is not allowed"},
-		"very wide format":               {`{{ printf "%999999d" 1 }}{{ .random }}`, "each at most 99 wide"},
-		"width from a value":             {`{{ printf "%*d" 999999 1 }}{{ .random }}`, "each at most 99 wide"},
+		"a loop in an if":                {template: "{{ if true }}x{{ else }}{{ range 9 }}{{ end }}{{ end }}{{ .random }}", wantError: "is not allowed"},
+		"very wide format":               {template: `{{ printf "%999999d" 1 }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"width from a value":             {template: `{{ printf "%*d" 999999 1 }}{{ .random }}`, wantError: "each at most 99 wide"},
 		"a precision":                    {`{{ printf "%.999999d" 1 }}{{ .random }}`, "each at most 99 wide"},
-		"a value many times":             {`{{ .random | printf "%[1]s%[1]s" | printf "%[1]s%[1]s" }}` + "{{ .random }}", "each at most 99 wide"},
-		"quotes of quotes":               {`{{ .random | printf "%#v" | printf "%#v" }}{{ .random }}`, "each at most 99 wide"},
-		"computed format":                {`{{ printf (print "%9999" "99d") 1 }}{{ .random }}`, "each at most 99 wide"},
-		"a format in a pipe":             {`{{ "%999999d" | printf }}{{ .random }}`, "each at most 99 wide"},
-		"a format in a condition":        {`{{ if (printf "%999999d" 1) }}x{{ end }}{{ .random }}`, "each at most 99 wide"},
-		"a format in an else if":         {`{{ if false }}{{ else if printf "%999999d" 1 }}x{{ end }}{{ .random }}`, "each at most 99 wide"},
-		"a format in a chain":            {`{{ (print (printf "%999999d" 1)).x }}{{ .random }}`, "each at most 99 wide"},
-		"string that doubles":            {`{{ "\\" | js | js | js }}{{ .random }}`, "the function js is not allowed"},
-		"a function by its name":         {`{{ call html }}{{ .random }}`, "the function call is not allowed"},
+		"a value many times":             {template: `{{ .random | printf "%[1]s%[1]s" | printf "%[1]s%[1]s" }}` + "{{ .random }}", wantError: "each at most 99 wide"},
+		"quotes of quotes":               {template: `{{ .random | printf "%#v" | printf "%#v" }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"computed format":                {template: `{{ printf (print "%9999" "99d") 1 }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"a format in a pipe":             {template: `{{ "%999999d" | printf }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"a format in a condition":        {template: `{{ if (printf "%999999d" 1) }}x{{ end }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"a format in an else if":         {template: `{{ if false }}{{ else if printf "%999999d" 1 }}x{{ end }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"a format in a chain":            {template: `{{ (print (printf "%999999d" 1)).x }}{{ .random }}`, wantError: "each at most 99 wide"},
+		"string that doubles":            {template: `{{ "\\" | js | js | js }}{{ .random }}`, wantError: "the function js is not allowed"},
+		"a function by its name":         {template: `{{ call html }}{{ .random }}`, wantError: "the function call is not allowed"},
 		"a variable":                     {`{{ $x := "x" }}{{ $x }}{{ .random }}`, "custom variables"},
-		"a variable that changes":        {`{{ if $x := "x" }}{{ $x = print $x $x }}{{ end }}{{ .random }}`, "custom variables"},
-		"a variable that grows to 32 GB": {`{{$x:=printf "%999999d" 1}}` + strings.Repeat(`{{$x = print $x $x $x $x $x $x $x $x}}`, 5) + "{{.random}}", "custom variables"},
+		"a variable that changes":        {template: `{{ if $x := "x" }}{{ $x = print $x $x }}{{ end }}{{ .random }}`, wantError: "custom variables"},
+		"a variable that grows to 32 GB": {template: `{{$x:=printf "%999999d" 1}}` + strings.Repeat(`{{$x = print $x $x $x $x $x $x $x $x}}`, 5) + "{{.random}}", wantError: "custom variables"},
 		"a with":                         {`{{ with $x := "x" }}{{ $x }}{{ end }}{{ .random }}`, "is not allowed"},
-		"11 times 99 characters":         {strings.Repeat(`{{ printf "%99s" "x" }}`, 11) + "{{ .random }}", "the name has more than 1024 characters"},
-		"template that calls itself":     {`{{ define "x" }}{{ template "x" }}{{ end }}{{ template "x" }}{{ .random }}`, "not allowed"},
+		"11 times 99 characters":         {template: strings.Repeat(`{{ printf "%99s" "x" }}`, 11) + "{{ .random }}", wantError: "the name has more than 1024 characters"},
+		"template that calls itself":     {template: `{{ define "x" }}{{ template "x" }}{{ end }}{{ template "x" }}{{ .random }}`, wantError: "not allowed"},
 	}
 
 	for name, tc := range cases {

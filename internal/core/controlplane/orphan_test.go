@@ -62,31 +62,31 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 
 	checkDecisions(t, map[string]planCase{
 		"grace period over":                             {healthyReplicas(3), orphansSeenFor(graceOver, orphan), removesThrough("cp03", orphan)},
-		"two are removed one at a time":                 {healthyReplicas(3), orphansSeenFor(graceOver, orphan, lowerIDOrphan), removesThrough("cp03", lowerIDOrphan)},
-		"a joining member is removed first":             {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan, lowerIDOrphan), withMember(orphan, asLearner)), removesThrough("cp03", orphan)},
+		"two are removed one at a time":                 {start: healthyReplicas(3), change: orphansSeenFor(graceOver, orphan, lowerIDOrphan), want: removesThrough("cp03", lowerIDOrphan)},
+		"a joining member is removed first":             {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan, lowerIDOrphan), withMember(orphan, asLearner)), want: removesThrough("cp03", orphan)},
 		"it has just been seen":                         {healthyReplicas(3), orphansSeenFor(justNow, orphan), wait(controlplanev1.PlanRemovingOrphanReason)},
 		"within the grace period":                       {healthyReplicas(3), orphansSeenFor(graceOver-time.Second, orphan), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"no first-seen time: the grace period restarts": {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), func(s *controlplane.Snapshot) { s.Orphans = nil }), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"only two of four members respond":              {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), unreachable(cp03)), wait(controlplanev1.PlanEtcdUnknownReason)},
+		"no first-seen time: the grace period restarts": {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan), func(s *controlplane.Snapshot) { s.Orphans = nil }), want: wait(controlplanev1.PlanRemovingOrphanReason)},
+		"only two of four members respond":              {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan), unreachable(cp03)), want: wait(controlplanev1.PlanEtcdUnknownReason)},
 		"four of six are healthy":                       {healthyReplicas(5), with(orphansSeenFor(graceOver, orphan), unreachable(cp05)), removesThrough("cp04", orphan)},
 		"three of six are healthy":                      {healthyReplicas(5), with(orphansSeenFor(graceOver, orphan), unreachable(cp05), lagging(cp04)), wait(controlplanev1.PlanEtcdQuorumAtRiskReason)},
-		"only two of five are healthy":                  {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan, lowerIDOrphan), lagging(cp03)), wait(controlplanev1.PlanEtcdQuorumAtRiskReason)},
+		"only two of five are healthy":                  {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan, lowerIDOrphan), lagging(cp03)), want: wait(controlplanev1.PlanEtcdQuorumAtRiskReason)},
 		"the Nodes cannot be read":                      {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), nodes(controlplane.Nodes{Known: false})), wait(controlplanev1.PlanEtcdUnaccountedReason)},
-		"a Node without a Machine has its address": {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), nodes(controlplane.Nodes{Known: true, Items: []controlplane.Node{
+		"a Node without a Machine has its address": {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan), nodes(controlplane.Nodes{Known: true, Items: []controlplane.Node{
 			{Name: "kube-9", Addresses: []string{orphanAddress}, Ready: true},
-		}})), wait(controlplanev1.PlanEtcdUnaccountedReason)},
-		"a Node that is not ready has its address": {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), nodes(controlplane.Nodes{Known: true, Items: []controlplane.Node{
+		}})), want: wait(controlplanev1.PlanEtcdUnaccountedReason)},
+		"a Node that is not ready has its address": {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan), nodes(controlplane.Nodes{Known: true, Items: []controlplane.Node{
 			{Name: "kube-9", Addresses: []string{orphanAddress}, Ready: false},
-		}})), removesThrough("cp03", orphan)},
+		}})), want: removesThrough("cp03", orphan)},
 		"during an operation":                                {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), rebooting(cp01)), removesThrough("cp03", orphan)},
-		"during an operation on the Machine that removes it": {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), rebooting(cp03)), removesThrough("cp03", orphan)},
-		"a machine's etcd membership is unknown": {healthyReplicas(3), with(wantReplicas(4), orphansSeenFor(graceOver, orphan), unreachable(cp03), func(s *controlplane.Snapshot) {
+		"during an operation on the Machine that removes it": {start: healthyReplicas(3), change: with(orphansSeenFor(graceOver, orphan), rebooting(cp03)), want: removesThrough("cp03", orphan)},
+		"a machine's etcd membership is unknown": {start: healthyReplicas(3), change: with(wantReplicas(4), orphansSeenFor(graceOver, orphan), unreachable(cp03), func(s *controlplane.Snapshot) {
 			s.Machines = append(s.Machines, s.Machines[cp03])
 			s.Machines[cp04].Name = "cp04"
 			s.Machines[cp04].RecordedMembers = nil
 			s.Machines[cp04].Addresses = []string{"10.0.0.44"}
 			s.Machines[cp04].AddressRecorded = true
-		}), wait(controlplanev1.PlanEtcdUnaccountedReason)},
+		}), want: wait(controlplanev1.PlanEtcdUnaccountedReason)},
 	})
 }
 

@@ -96,6 +96,7 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 		t.Errorf("without a Cluster: %s: %s", d.Reason, d.Message)
 	}
 
+	// Once the Machines are gone, the finalizer is removed even without a Cluster.
 	plansAction(t, edited(s, noMachines), controlplane.ReleaseControlPlane{})
 }
 
@@ -114,10 +115,10 @@ func TestPlanSaysThatQuorumIsLostOnlyIfASurvivorShowsIt(t *testing.T) {
 		change edit
 		lost   bool
 	}{
-		"two of three are dead":    {with(unreachable(cp02, cp03), noLeader), true},
-		"one of three is dead":     {with(unreachable(cp03), noLeader), false},
-		"the manager reaches one":  {unreachable(cp02, cp03), false},
-		"the manager reaches none": {unreachable(cp01, cp02, cp03), false},
+		"two of three are dead":    {change: with(unreachable(cp02, cp03), noLeader), lost: true},
+		"one of three is dead":     {change: with(unreachable(cp03), noLeader), lost: false},
+		"the manager reaches one":  {change: unreachable(cp02, cp03), lost: false},
+		"the manager reaches none": {change: unreachable(cp01, cp02, cp03), lost: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := controlplane.Plan(edited(healthyReplicas(3), tc.change))
@@ -127,6 +128,8 @@ func TestPlanSaysThatQuorumIsLostOnlyIfASurvivorShowsIt(t *testing.T) {
 	}
 }
 
+// cp03 has two false conditions: its bootstrap config waits for a host to be claimed, and its infrastructure finds no
+// host. The plan must report the missing host, which is the cause of both.
 func TestPlanNamesTheMissingHostInsteadOfTheConfigThatWaitsForIt(t *testing.T) {
 	t.Parallel()
 

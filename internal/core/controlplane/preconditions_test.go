@@ -183,6 +183,7 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 	}
 }
 
+// Three unhealthy Machines block scaling from five to seven. The message stays short by naming only one of them.
 func TestPlanMessageNamesOnlyOneOfSeveralUnhealthyMachines(t *testing.T) {
 	t.Parallel()
 

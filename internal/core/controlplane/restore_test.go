@@ -22,18 +22,20 @@ func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"a healthy control plane": {healthyReplicas(3), restoring, waitsForRestore},
-		"a missing replica":       {healthyReplicas(3), with(wantReplicas(5), restoring), waitsForRestore},
-		"a removed hook":          {healthyReplicas(3), with(withoutEtcdHook(cp01), restoring), waitsForRestore},
-		"a deleted Machine":       {healthyReplicas(3), with(deletingAtEtcdHook(cp01), restoring), waitsForRestore},
-		"an earlier loss of etcd": {healthyReplicas(3), with(noMachines, uninitializedWithoutRecord, restoring), waitsForRestore},
-		"a missing template is reported: the restore needs it": {healthyReplicas(3), with(noTemplate, restoring), wait(controlplanev1.PlanWaitingForTemplateReason)},
-		"missing secrets are reported: the restore needs them": {healthyReplicas(3), with(noSecrets, restoring), wait(controlplanev1.PlanWaitingForSecretsReason)},
+		"a healthy control plane": {start: healthyReplicas(3), change: restoring, want: waitsForRestore},
+		"a missing replica":       {start: healthyReplicas(3), change: with(wantReplicas(5), restoring), want: waitsForRestore},
+		"a removed hook":          {start: healthyReplicas(3), change: with(withoutEtcdHook(cp01), restoring), want: waitsForRestore},
+		"a deleted Machine":       {start: healthyReplicas(3), change: with(deletingAtEtcdHook(cp01), restoring), want: waitsForRestore},
+		"an earlier loss of etcd": {start: healthyReplicas(3), change: with(noMachines, uninitializedWithoutRecord, restoring), want: waitsForRestore},
+		"a missing template is reported: the restore needs it": {start: healthyReplicas(3), change: with(noTemplate, restoring), want: wait(controlplanev1.PlanWaitingForTemplateReason)},
+		"missing secrets are reported: the restore needs them": {start: healthyReplicas(3), change: with(noSecrets, restoring), want: wait(controlplanev1.PlanWaitingForSecretsReason)},
 		"a pause takes precedence":                             {healthyReplicas(3), with(func(s *controlplane.Snapshot) { s.ControlPlane.Paused = true }, restoring), wait(controlplanev1.PlanPausedReason)},
 		"deletion takes precedence":                            {healthyReplicas(3), with(controlPlaneDeleting, restoring), decision{controlplane.ReleaseHooks{Machines: []string{"cp01", "cp02", "cp03"}}, controlplanev1.PlanDeletingReason}},
 	})
 }
 
+// If all Machines are lost, the message offers restoring a snapshot first, and only after that starting with an empty
+// etcd, which loses the cluster's data.
 func TestPlanSuggestsRestoreBeforeEmptyEtcdWhenAllMachinesAreLost(t *testing.T) {
 	t.Parallel()
 

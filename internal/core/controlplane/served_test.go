@@ -75,31 +75,31 @@ func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing
 	releasesHook := decision{controlplane.ReleaseHook{Machine: "cp01"}, controlplanev1.PlanReleasingReason}
 
 	checkDecisions(t, map[string]planCase{
-		"its Machines are restored": {healthyReplicas(3), with(servedElsewhere, uninitializedWithoutRecord), recordsBootstrapDone("cp01")},
-		"the empty one is deleted":  {healthyReplicas(1), with(servedElsewhere, withoutEtcdDataOrRecord, deletingAtEtcdHook(cp01)), releasesHook},
-		"one that never had an address is deleted": {edited(healthyReplicas(1), servedElsewhere, uninitializedWithoutRecord), func(s *controlplane.Snapshot) {
+		"its Machines are restored": {start: healthyReplicas(3), change: with(servedElsewhere, uninitializedWithoutRecord), want: recordsBootstrapDone("cp01")},
+		"the empty one is deleted":  {start: healthyReplicas(1), change: with(servedElsewhere, withoutEtcdDataOrRecord, deletingAtEtcdHook(cp01)), want: releasesHook},
+		"one that never had an address is deleted": {start: edited(healthyReplicas(1), servedElsewhere, uninitializedWithoutRecord), change: func(s *controlplane.Snapshot) {
 			s.Machines[cp01] = controlplane.Machine{Name: "cp01", Ours: true, Hook: true, Created: s.Now}
 			markDeleting(s, cp01, atHook)
-		}, releasesHook},
-		"the machine chosen for bootstrap is deleted and unreachable": {healthyReplicas(1), with(servedElsewhere, withoutEtcdDataOrRecord, unreachable(cp01), bootstrapPendingOnCP01, deletingAtEtcdHook(cp01)), releasesHook},
+		}, want: releasesHook},
+		"the machine chosen for bootstrap is deleted and unreachable": {start: healthyReplicas(1), change: with(servedElsewhere, withoutEtcdDataOrRecord, unreachable(cp01), bootstrapPendingOnCP01, deletingAtEtcdHook(cp01)), want: releasesHook},
 		"the only restored machine has data, but its etcd is down": {
-			edited(healthyReplicas(1), servedElsewhere, uninitializedWithoutRecord, onlyAddressRecorded(cp01), deletingAtEtcdHook(cp01)),
-			func(s *controlplane.Snapshot) {
+			start: edited(healthyReplicas(1), servedElsewhere, uninitializedWithoutRecord, onlyAddressRecorded(cp01), deletingAtEtcdHook(cp01)),
+			change: func(s *controlplane.Snapshot) {
 				s.Machines[cp01].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent}
-			}, recordsBootstrapDone("cp01"),
+			}, want: recordsBootstrapDone("cp01"),
 		},
-		"the only restored machine is unreachable": {healthyReplicas(1), with(servedElsewhere, uninitializedWithoutRecord, unreachable(cp01)), recordsBootstrapDone("cp01")},
-		"the only restored machine is deleted":     {healthyReplicas(1), with(servedElsewhere, uninitializedWithoutRecord, deletingAtEtcdHook(cp01)), recordsBootstrapDone("cp01")},
+		"the only restored machine is unreachable": {start: healthyReplicas(1), change: with(servedElsewhere, uninitializedWithoutRecord, unreachable(cp01)), want: recordsBootstrapDone("cp01")},
+		"the only restored machine is deleted":     {start: healthyReplicas(1), change: with(servedElsewhere, uninitializedWithoutRecord, deletingAtEtcdHook(cp01)), want: recordsBootstrapDone("cp01")},
 		"the whole control plane is deleted": {
-			healthyReplicas(1), with(servedElsewhere, uninitializedWithoutRecord, controlPlaneDeleting), decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
+			start: healthyReplicas(1), change: with(servedElsewhere, uninitializedWithoutRecord, controlPlaneDeleting), want: decision{controlplane.ReleaseHooks{Machines: []string{"cp01"}}, controlplanev1.PlanDeletingReason},
 		},
-		"a member matches no Machine": {edited(healthyReplicas(4), servedElsewhere, wantReplicas(3)), func(s *controlplane.Snapshot) {
+		"a member matches no Machine": {start: edited(healthyReplicas(4), servedElsewhere, wantReplicas(3)), change: func(s *controlplane.Snapshot) {
 			s.Machines = s.Machines[:cp04]
 			s.Orphans = map[etcd.MemberID]time.Time{cp04Member: s.Now.Add(-time.Hour)}
-		}, wait(controlplanev1.PlanServedElsewhereReason)},
+		}, want: wait(controlplanev1.PlanServedElsewhereReason)},
 		"an unreachable machine is deleted, and a member may be its own": {
-			healthyReplicas(3), with(servedElsewhere, cp03UnreachableAndMatchedOnlyByAddress, deletingAtEtcdHook(cp03)), wait(controlplanev1.PlanServedElsewhereReason),
+			start: healthyReplicas(3), change: with(servedElsewhere, cp03UnreachableAndMatchedOnlyByAddress, deletingAtEtcdHook(cp03)), want: wait(controlplanev1.PlanServedElsewhereReason),
 		},
-		"all are healthy": {healthyReplicas(3), servedElsewhere, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
+		"all are healthy": {start: healthyReplicas(3), change: servedElsewhere, want: decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
 	})
 }

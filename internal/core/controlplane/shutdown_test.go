@@ -85,69 +85,69 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"it is starting": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(*controlplane.Snapshot, *controlplane.Machine) {}), shutDown},
-		"shutdown was requested, and it keeps running": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is starting": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(*controlplane.Snapshot, *controlplane.Machine) {}), want: shutDown},
+		"shutdown was requested, and it keeps running": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait / 2)
-		}), shutDown},
-		"shutdown was requested, and it is shutting down": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: shutDown},
+		"shutdown was requested, and it is shutting down": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-time.Second)
 			last.Steady = false
-		}), wait(controlplanev1.PlanReleasingReason)},
-		"shutdown was requested a minute ago, and it keeps running": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: wait(controlplanev1.PlanReleasingReason)},
+		"shutdown was requested a minute ago, and it keeps running": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait)
-		}), releaseHook},
-		"shutdown was requested a minute ago, and it is still shutting down": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: releaseHook},
+		"shutdown was requested a minute ago, and it is still shutting down": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait)
 			last.Steady = false
-		}), releaseHook},
-		"it is shutting down without a recorded request": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), releaseHook},
+		}), want: releaseHook},
+		"it is shutting down without a recorded request": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), want: releaseHook},
 		"it is down":                             {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(controlplane.StartWait)), releaseHook},
-		"it is unreachable, and may be starting": {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(controlplane.StartWait - time.Nanosecond)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, and was created when a clock was a year ahead": {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(-365 * 24 * time.Hour)), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		"it is unreachable, and may be starting": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(unreachableAtAge(controlplane.StartWait - time.Nanosecond)), want: wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, and was created when a clock was a year ahead": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(unreachableAtAge(-365 * 24 * time.Hour)), want: wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable, was created when a clock was a year ahead, and was deleted a while ago": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			unreachableAtAge(-365*24*time.Hour)(s, last)
 			last.Deletion.Since = s.Now.Add(-controlplane.StartWait)
-		}), releaseHook},
-		"it reports no data, and a member of another name has just been added": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+		}), want: releaseHook},
+		"it reports no data, and a member of another name has just been added": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
 			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: cp02Member, Name: "unknown-hostname", Learner: true})
-		}), wait(controlplanev1.PlanRemovingOrphanReason)},
-		"it reports no data, and a member of another name was added long ago": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+		}), want: wait(controlplanev1.PlanRemovingOrphanReason)},
+		"it reports no data, and a member of another name was added long ago": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
 			s.Machines[cp01].Etcd.Members = append(slices.Clone(s.Machines[cp01].Etcd.Members), etcd.Member{ID: cp02Member, Name: "unknown-hostname", Learner: true})
 			s.Orphans = map[etcd.MemberID]time.Time{cp02Member: s.Now.Add(-controlplane.OrphanGrace)}
-		}), decision{controlplane.RemoveEtcdMember{Member: cp02Member, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
-		"it responds, but cannot report yet whether it has data": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: decision{controlplane.RemoveEtcdMember{Member: cp02Member, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
+		"it responds, but cannot report yet whether it has data": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd = etcd.View{Answered: true, Problem: "service etcd is Waiting"}
 			last.Created = s.Now
-		}), wait(controlplanev1.PlanReleasingReason)},
-		"it responds, and runs a member that the other did not list yet": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: wait(controlplanev1.PlanReleasingReason)},
+		"it responds, and runs a member that the other did not list yet": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd = etcd.View{Answered: true, Data: etcd.DataPresent, Self: cp02Member}
 			last.Created = s.Now
-		}), wait(controlplanev1.PlanReleasingReason)},
-		"it is unreachable after a shutdown request": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: wait(controlplanev1.PlanReleasingReason)},
+		"it is unreachable after a shutdown request": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			unreachableAtAge(justNow)(s, last)
 			last.ShutdownCalled = s.Now.Add(-time.Second)
-		}), releaseHook},
-		"it is unreachable, and was never provisioned": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: releaseHook},
+		"it is unreachable, and was never provisioned": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			unreachableAtAge(justNow)(s, last)
 			last.Addresses = nil
 			last.NodeName = ""
 			last.HadAddress = false
 			last.AddressRecorded = false
-		}), releaseHook},
-		"it is unreachable, and two other members keep quorum even if it joins": {healthyReplicas(3), lastMachineDeletedBeforeJoining(unreachableAtAge(justNow)), decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
-		"it was a member, and has left": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: releaseHook},
+		"it is unreachable, and two other members keep quorum even if it joins": {start: healthyReplicas(3), change: lastMachineDeletedBeforeJoining(unreachableAtAge(justNow)), want: decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
+		"it was a member, and has left": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
 			last.RecordedMembers = []etcd.MemberID{cp02Member}
-		}), releaseHook},
-		"it is starting during an operation on another": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
+		}), want: releaseHook},
+		"it is starting during an operation on another": {start: healthyReplicas(2), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, _ *controlplane.Machine) {
 			s.Machines[cp01].Operation = "reboot"
-		}), wait(controlplanev1.PlanOperationRunningReason)},
-		"it is starting, and a member matches no Machine": {healthyReplicas(4), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: wait(controlplanev1.PlanOperationRunningReason)},
+		"it is starting, and a member matches no Machine": {start: healthyReplicas(4), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			s.Machines = append(s.Machines[:cp03], *last) // cp03 is gone, and its member stays
-		}), decision{controlplane.ReleaseHook{Machine: "cp04"}, controlplanev1.PlanReleasingReason}},
-		"it is down, and a member matches no Machine": {healthyReplicas(4), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
+		}), want: decision{controlplane.ReleaseHook{Machine: "cp04"}, controlplanev1.PlanReleasingReason}},
+		"it is down, and a member matches no Machine": {start: healthyReplicas(4), change: lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.Etcd = etcd.View{Problem: "no answer"}
 			last.Steady = false
 			s.Machines = append(s.Machines[:cp03], *last) // cp03 is gone, and its member stays
-		}), decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},
+		}), want: decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},
 	})
 }

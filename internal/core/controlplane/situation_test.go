@@ -179,8 +179,8 @@ func describeHealth(m etcd.MemberState) string {
 	return m.Problem
 }
 
-// An etcd member that matches the deleting Machine only by address is removed. Only the workload cluster's Nodes can
-// show which Machine it belongs to.
+// An address is weak evidence that an etcd member belongs to a deleting Machine, because another node may have it. The
+// plan therefore requests the workload cluster's Nodes (NeedsNodes), and removes the member only once it has read them.
 func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing.T) {
 	t.Parallel()
 
@@ -201,6 +201,7 @@ func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing
 
 	plansAction(t, s, controlplane.RemoveEtcdMember{Machine: "cp03", Member: cp03Member, Through: "cp02"})
 
+	// If the Nodes cannot be read, the plan waits instead.
 	s.Nodes = controlplane.Nodes{Known: false}
 
 	plansReason(t, s, controlplanev1.PlanEtcdUnaccountedReason)

@@ -12,6 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// spec.version may be at most one minor version ahead of the oldest Machine, unless an upgrade path takes the minors
+// one by one. A minor downgrade is rejected, unless a Machine still runs that minor or no API server has stored data
+// yet. An accepted downgrade gets a warning.
 func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		oldest, newest, wanted      string // the range that the Machines run, and the new spec.version

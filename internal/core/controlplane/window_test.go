@@ -32,22 +32,22 @@ func TestClosedWindowHoldsOnlyTheReplacementOfOutdatedMachines(t *testing.T) {
 	}
 
 	checkDecisions(t, map[string]planCase{
-		"outdated Machines":       {healthyReplicas(3), waiting, wait(controlplanev1.OutsideWindowReason)},
-		"without surge":           {healthyReplicas(3), with(waiting, maxSurgeZero), wait(controlplanev1.OutsideWindowReason)},
-		"spec.rollout.after":      {healthyReplicas(3), with(closed, cp02PredatesRolloutAfter(controlplanev1.InPlaceRollout)), wait(controlplanev1.OutsideWindowReason)},
-		"a problem is not hidden": {healthyReplicas(3), with(waiting, talosUnhealthy(cp02)), wait(controlplanev1.PlanMachineUnhealthyReason)},
+		"outdated Machines":       {start: healthyReplicas(3), change: waiting, want: wait(controlplanev1.OutsideWindowReason)},
+		"without surge":           {start: healthyReplicas(3), change: with(waiting, maxSurgeZero), want: wait(controlplanev1.OutsideWindowReason)},
+		"spec.rollout.after":      {start: healthyReplicas(3), change: with(closed, cp02PredatesRolloutAfter(controlplanev1.InPlaceRollout)), want: wait(controlplanev1.OutsideWindowReason)},
+		"a problem is not hidden": {start: healthyReplicas(3), change: with(waiting, talosUnhealthy(cp02)), want: wait(controlplanev1.PlanMachineUnhealthyReason)},
 		"a replacement that has begun finishes": {
-			healthyReplicas(4), with(closed, wantReplicas(3), outdated(cp01)), decision{controlplane.DeleteMachine{Machine: "cp01"}, controlplanev1.PlanRollingOutReason},
+			start: healthyReplicas(4), change: with(closed, wantReplicas(3), outdated(cp01)), want: decision{controlplane.DeleteMachine{Machine: "cp01"}, controlplanev1.PlanRollingOutReason},
 		},
-		"scaling does not begin the upgrade":         {healthyReplicas(3), with(waiting, wantReplicas(5)), scalesUp(old)},
-		"scaling follows an upgrade that began":      {healthyReplicas(3), with(waiting, runs("v1.36.1")(cp03), wantReplicas(5)), scalesUp("")},
-		"scaling follows a version that is reverted": {healthyReplicas(3), with(waiting, runs("v1.36.2")(cp03), wantReplicas(5)), scalesUp("")},
+		"scaling does not begin the upgrade":         {start: healthyReplicas(3), change: with(waiting, wantReplicas(5)), want: scalesUp(old)},
+		"scaling follows an upgrade that began":      {start: healthyReplicas(3), change: with(waiting, runs("v1.36.1")(cp03), wantReplicas(5)), want: scalesUp("")},
+		"scaling follows a version that is reverted": {start: healthyReplicas(3), change: with(waiting, runs("v1.36.2")(cp03), wantReplicas(5)), want: scalesUp("")},
 		"with OnDelete, the user begins the upgrade": {
-			healthyReplicas(3), with(waiting, onDelete, wantReplicas(5)), scalesUp(""),
+			start: healthyReplicas(3), change: with(waiting, onDelete, wantReplicas(5)), want: scalesUp(""),
 		},
 		"remediation does not begin the upgrade": {
-			healthyReplicas(2), with(closed, outdated(cp01, cp02), runs(old)(cp01, cp02), wantReplicas(3), remediationStartedFor(alreadyDeleted)),
-			decision{controlplane.CreateMachine{Version: old, Remediation: &controlplane.RemediationRecord{Machine: alreadyDeleted}}, controlplanev1.PlanRemediatingReason},
+			start: healthyReplicas(2), change: with(closed, outdated(cp01, cp02), runs(old)(cp01, cp02), wantReplicas(3), remediationStartedFor(alreadyDeleted)),
+			want: decision{controlplane.CreateMachine{Version: old, Remediation: &controlplane.RemediationRecord{Machine: alreadyDeleted}}, controlplanev1.PlanRemediatingReason},
 		},
 	})
 }

@@ -43,6 +43,9 @@ type spec struct {
 	Deletions []bootstrapv1.PatchDeletion      `json:"deletions,omitempty"`
 }
 
+// Convert turns Talos patch files (in) into a TalosConfigPatch spec (want), compared as parsed YAML. Values become the
+// types that the CRD expects, "$patch: delete" becomes an entry of deletions, and credentials move to a Secret named
+// test, whose expected data is in secret.
 func TestDocumentsConvertToPatches(t *testing.T) {
 	t.Parallel()
 
@@ -233,6 +236,9 @@ func TestConvertBuildsThePatchAndItsSecret(t *testing.T) {
 	check.Equal(t, tree(t, want), treeOf(t, []any{result.Patch, result.Secret}))
 }
 
+// Find maps a field path of the converted patch, as an error names it, back to the user's files, here a.yaml and
+// b.yaml. Each result has the file and line, the document, and the pointer within it. A field that the file does not
+// set gets the line of its nearest parent.
 func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
 	t.Parallel()
 
@@ -310,6 +316,8 @@ func TestUnconvertibleDocumentsAreExplained(t *testing.T) {
 	golden.Compare(t, "testdata/faults.txt", b.String())
 }
 
+// Input that cannot fit in a TalosConfigPatch, or that could exhaust memory, is rejected with an error that contains
+// want. bomb has eight levels of YAML aliases, each of which repeats the previous level ten times.
 func TestConvertRejectsOversizedTooDeeplyNestedOrEmptyInput(t *testing.T) {
 	t.Parallel()
 

@@ -97,6 +97,8 @@ func FuzzPlaceholder(f *testing.F) {
 	})
 }
 
+// A user may blank the private keys before sharing a config. Convert must accept a complete config in which every
+// "key:" is empty, and note that the keys are placeholders.
 func TestEmptyPrivateKeysAreReportedAsPlaceholders(t *testing.T) {
 	config := completeConfig(t, version.Supported()[0], machine.TypeControlPlane, "/dev/sda")
 

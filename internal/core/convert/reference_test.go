@@ -15,7 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/golden"
 )
 
-// Credentials, whole pods and content with a recognizable secret move into the Secret. Everything else stays in the patch.
+// Credentials, whole pods and content with a recognizable secret move into the Secret. Everything else stays in the
+// patch. planted is the secret value that the input file uses.
 func TestConvertMovesSecretContentToASecretThatThePatchReferences(t *testing.T) {
 	t.Parallel()
 
@@ -52,8 +53,8 @@ func TestEveryTalosDocumentKindIsSupportedOrRejectedWithAReason(t *testing.T) {
 	}
 }
 
-// convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others
-// stay in the patch.
+// Convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others,
+// and those without a value, stay in the patch. planted is "hunter2".
 func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 	t.Parallel()
 

@@ -58,8 +58,9 @@ var dumpForms = []struct {
 	{jsonResource, "[", ",", "]"},
 }
 
-// Whatever its format and order, a dump of Talos resources converts to the selected node's active config, or fails if
-// that is ambiguous.
+// Whatever its format and order, a dump of Talos resources converts to the selected node's active config. Each seed
+// dumps one to three nodes, each with an active config (ID v1alpha1) and one for the next boot (ID persistent). The
+// configs differ only in a random install disk.
 func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 	t.Parallel()
 
@@ -93,6 +94,7 @@ func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 			dump := documents(form.before + strings.Join(printed, form.between) + form.after)
 			selection := options()
 
+			// Without a selected node, the conversion succeeds only if all active configs are equal.
 			_, err := convert.Convert(dump, selection)
 			if same := strings.Repeat(active[0], len(active)) == strings.Join(active, ""); same {
 				g.Expect(err).NotTo(HaveOccurred())
@@ -100,6 +102,7 @@ func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 				g.Expect(err).To(MatchError(MatchRegexp(`^a\.yaml:\d+: .*different configs for the nodes n0.*n1.*--node$`)))
 			}
 
+			// With a selected node, it yields that node's active config, and warns if another config is staged.
 			chosen := random.IntN(len(active))
 			selection.Node = fmt.Sprint("n", chosen)
 
@@ -146,6 +149,9 @@ func TestMachineConfigResourceDumpsInEveryFormatYieldTheSamePatch(t *testing.T) 
 	}
 }
 
+// An unusable dump of `talosctl get machineconfig` is rejected with an error that matches want. The dump is named
+// a.yaml, and a resource's spec key is on its line 6. An error in a spec written as a YAML block names the exact line,
+// and one in a quoted spec names line 6.
 func TestInvalidResourceDumpsAreExplained(t *testing.T) {
 	t.Parallel()
 

@@ -24,6 +24,8 @@ func withImage(content bootstrapv1.Schematic) Machine {
 	return Machine{Settings: machineconfig.Talos{Schematic: &content}}
 }
 
+// A known defect of a Talos release is reported only for a machine that runs that release and uses the broken feature,
+// as its image, config or hardware shows. A case without want expects no defect.
 func TestDefectIsReportedOnlyToTheMachinesThatItAffects(t *testing.T) {
 	onDisk := func(disk string) Machine {
 		return Machine{Config: []byte("{version: v1alpha1, machine: {type: worker, install: {disk: " + disk + "}}}")}

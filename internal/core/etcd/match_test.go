@@ -18,8 +18,9 @@ func unreachableAndUnrecorded(hosts []etcd.Host, name string) []etcd.Host {
 	return edited(unreachable(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
 }
 
-// Member n is named cpn, and has the address 10.0.0.n. Its node's own report outranks the record, which outranks name
-// and address.
+// Assess matches each etcd member to a machine (a Host), and reports the evidence. From strongest to weakest: the node
+// reports the member's ID itself, the ID is recorded on the Machine, both name and address match, or only one does. In
+// the fixtures, member n is named cpn and has the address 10.0.0.n.
 func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 	t.Parallel()
 
@@ -136,7 +137,8 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	}
 }
 
-// The member is then not removed while either Machine exists.
+// cp3 is unreachable and has no recorded member ID, and the Machine twin has the same address. Member 3 may belong to
+// either, so it lists both, and is not removed while either exists.
 func TestEtcdMemberThatMatchesTwoMachinesHasBothAsCandidates(t *testing.T) {
 	m, _ := etcd.Assess(append(unreachableAndUnrecorded(healthyNodes(3), "cp3"), etcd.Host{Name: "twin", Addresses: []string{"10.0.0.3"}})).Member(memberOfCP3)
 	check.Equal(t, []string{"cp3", "twin"}, m.Candidates)
@@ -182,6 +184,7 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	}
 }
 
+// A member ID is a hexadecimal number that is not zero and fits in 64 bits. The last invalid input has 17 digits.
 func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 	t.Parallel()
 
@@ -198,6 +201,8 @@ func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 	}
 }
 
+// Each case replaces what the node cp3 reports about etcd, and its key is the expected problem of cp3's member. The
+// other two nodes are healthy and follow member 1.
 func TestUnhealthyMemberReportsTheCause(t *testing.T) {
 	for want, view := range map[string]etcd.View{
 		"has lost its data":                          noData,
@@ -211,6 +216,7 @@ func TestUnhealthyMemberReportsTheCause(t *testing.T) {
 	}
 }
 
+// etcd lists member 9 besides the members of the three machines. Unowned returns only that one.
 func TestMemberWithoutAMachineIsUnowned(t *testing.T) {
 	cluster := etcd.Assess(withMember(healthyNodes(3), member(9)))
 	unmatched, _ := cluster.Member(9)

@@ -10,8 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// Random etcd clusters have unreachable, lagging or unhealthy nodes. Each decision to add or remove a member is checked
-// against the true state.
+// Random etcd clusters of one to seven members have unreachable or unhealthy nodes, and isHealthy holds the truth.
+// Adding a member needs all to be healthy. Removing one needs the healthy others to be a quorum of the smaller cluster
+// (MayRemove) or, for the stricter MaySpare, of the current one.
 func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	t.Parallel()
 
@@ -50,9 +51,9 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 		}
 
 		for id := range etcd.MemberID(n) {
-			left := len(isHealthy)
+			healthyOthers := len(isHealthy)
 			if isHealthy[id+1] {
-				left--
+				healthyOthers--
 			}
 
 			verdict := cluster.MayRemove(id + 1)
@@ -60,10 +61,10 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 			switch {
 			case verdict.OK && n == 1:
 				t.Fatalf("seed %d: the last member may be removed", seed)
-			case verdict.OK && left < etcd.Quorum(n-1):
-				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be removed", seed, left, n-1, id+1)
-			case cluster.MaySpare(id+1).OK && left < etcd.Quorum(n):
-				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be taken down", seed, left, n, id+1)
+			case verdict.OK && healthyOthers < etcd.Quorum(n-1):
+				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be removed", seed, healthyOthers, n-1, id+1)
+			case cluster.MaySpare(id+1).OK && healthyOthers < etcd.Quorum(n):
+				t.Fatalf("seed %d: %d of %d members stay healthy, and member %s may be taken down", seed, healthyOthers, n, id+1)
 			case !verdict.OK && len(isHealthy) == n && n > 1:
 				t.Fatalf("seed %d: all %d members are healthy, and member %s may not be removed: %s", seed, n, id+1, verdict.Message)
 			case !verdict.OK && verdict.Message == "":

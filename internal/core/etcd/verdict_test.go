@@ -51,7 +51,9 @@ func checkVerdict(t *testing.T, name string, want, got etcd.Verdict) {
 	check.EqualIn(t, name, want, got)
 }
 
-// Member n runs on Machine cpn, and member 1 leads.
+// A member may be removed only if a quorum agrees on the member list, no other member is still joining, and the healthy
+// members that remain are a quorum. A denial gives its reason and a message. Member n runs on Machine cpn at 10.0.0.n,
+// and member 1 leads.
 func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 	t.Parallel()
 
@@ -140,6 +142,9 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 	}
 }
 
+// A member may be added only if all voting members are healthy, none is still joining, and etcd has no alarm. A denial
+// gives its reason and a message. Member n runs on Machine cpn at 10.0.0.n, and Explain takes the address that its
+// advice uses.
 func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 	t.Parallel()
 
@@ -208,6 +213,8 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 	}
 }
 
+// MaySpare decides whether a member without a known machine may be removed. That member's health is unknown, so the
+// others must be a quorum of the current membership, in which it still counts.
 func TestUnmatchedMemberIsRemovableOnlyIfTheOthersAreAQuorumOfAllMembers(t *testing.T) {
 	t.Parallel()
 
@@ -281,6 +288,7 @@ func TestRebootNeedsAQuorumOfOtherMembersThatAreAllHealthy(t *testing.T) {
 	}
 }
 
+// With one failing member, a cluster of three keeps its quorum, and a cluster of two does not.
 func TestQuorumNeedsAHealthyMajority(t *testing.T) {
 	failing := func(h *etcd.Host) { h.View.Errors = []string{"unhealthy"} }
 

@@ -15,6 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
+// A CEL disk expression must be a valid boolean of at most 2048 characters, with at most four nested macros such as
+// all(). nested(n, body) wraps body in n of them. want is part of the error, or empty if there is none. A long error is
+// cut, and ends in "...".
 func TestParseEnforcesExpressionLimits(t *testing.T) {
 	t.Parallel()
 

@@ -28,32 +28,33 @@ func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 	machine := func(name, label, value string) []clusterv1.Machine {
 		return []clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{label: value}}}}
 	}
-	own := machine("old", infrastructurev1.HostLabel, "h")
-	unplaced := machine("new", clusterv1.MachineControlPlaneLabel, "")
+	itsOwnMachine := machine("old", infrastructurev1.HostLabel, "h")
+	newMachineWithoutHost := machine("new", clusterv1.MachineControlPlaneLabel, "")
 
 	for name, test := range map[string]struct {
 		seen former.Sighting
 		want former.Action
 	}{
 		"it is off":                          {former.Sighting{}, former.Watch},
-		"its member runs":                    {former.Sighting{Etcd: running, Machines: unplaced}, former.Stop},
+		"its member runs":                    {former.Sighting{Etcd: running, Machines: newMachineWithoutHost}, former.Stop},
 		"it boots with data":                 {former.Sighting{Etcd: booting}, former.Stop},
-		"a new Machine waits for a host":     {former.Sighting{Etcd: booting, Machines: unplaced}, former.Stop},
+		"a new Machine waits for a host":     {former.Sighting{Etcd: booting, Machines: newMachineWithoutHost}, former.Stop},
 		"its disk is not mounted yet":        {former.Sighting{Etcd: etcd.View{Answered: true}}, former.Watch},
 		"it runs another member":             {former.Sighting{Etcd: etcd.View{Answered: true, Self: 0xb, Data: etcd.DataPresent}}, former.Forget},
 		"it has no data":                     {former.Sighting{Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}}, former.Forget},
 		"it is wiped":                        {former.Sighting{Wiped: true}, former.Forget},
 		"a new Machine has its host and ID":  {former.Sighting{Etcd: running, Machines: machine("new", infrastructurev1.HostLabel, "h")}, former.Forget},
-		"the restore has yet to delete it":   {former.Sighting{Etcd: running, Machines: own, Restoring: true}, former.Watch},
-		"the restore was canceled":           {former.Sighting{Etcd: running, Machines: own}, former.Forget},
+		"the restore has yet to delete it":   {former.Sighting{Etcd: running, Machines: itsOwnMachine, Restoring: true}, former.Watch},
+		"the restore was canceled":           {former.Sighting{Etcd: running, Machines: itsOwnMachine}, former.Forget},
 		"it has been silent for long":        {former.Sighting{Now: late}, former.Forget},
 		"its TalosHost retains it that long": {former.Sighting{Now: late, Retained: true}, former.Watch},
 	} {
 		t.Run(name, func(t *testing.T) { NewWithT(t).Expect(member.Next(test.seen)).To(Equal(test.want)) })
 	}
 
+	// Without a recorded host, a booting node cannot be told from that of a new Machine, so it is not stopped.
 	member.Host = ""
-	NewWithT(t).Expect(member.Next(former.Sighting{Etcd: booting, Machines: unplaced})).To(Equal(former.Watch), "it may be the new Machine's node")
+	NewWithT(t).Expect(member.Next(former.Sighting{Etcd: booting, Machines: newMachineWithoutHost})).To(Equal(former.Watch), "it may be the new Machine's node")
 }
 
 // The user permits erasing a former member by naming its Machine in an annotation. Storing the list of former members
@@ -64,11 +65,13 @@ func TestConsentEndsWithItsMember(t *testing.T) {
 	second := former.Member{Machine: "b"}
 	object := &metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.EraseFormerMembersAnnotation: "a, b"}}
 
+	// Only b is stored, once although it is added twice, so the permission for a is dropped.
 	former.Members{}.With(second).With(second).Store(object)
 	g.Expect(former.Read(object.Annotations)).To(HaveExactElements(second))
 	g.Expect(second.MayErase(object.Annotations)).To(BeTrue())
 	g.Expect(first.MayErase(object.Annotations)).To(BeFalse())
 
+	// An empty list removes both the list and the permission.
 	former.Members{}.Store(object)
 	g.Expect(object.Annotations).To(BeEmpty())
 }

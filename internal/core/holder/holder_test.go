@@ -30,8 +30,9 @@ func paused(r Record) Record {
 }
 
 // Only one manager, the holder, may change a cluster. Another may replace it after a move or restore from a paused
-// holder, after a release, or if the user names the current term to take over. heldInTurn lists the holders from oldest
-// to current, and want is whether the manager may become or stay the holder.
+// holder, after a release, or if the user names the current term ("term-" and the holder's ID) in takeOver. The
+// managers first (ID 1), moved (2) and restored (3) have copies of the same objects, and adopter (4) has its own.
+// heldInTurn lists the holders from oldest to current, and want is whether the manager may become or stay the holder.
 func TestAdmits(t *testing.T) {
 	for name, test := range map[string]struct {
 		record   Record
@@ -39,20 +40,20 @@ func TestAdmits(t *testing.T) {
 		takeOver string
 		want     bool
 	}{
-		"a cluster from before the record":       {Record{}, adopter, "", true},
+		"a cluster from before the record":       {record: Record{}, manager: adopter, takeOver: "", want: true},
 		"the holder":                             {heldInTurn(first), first, "", true},
-		"the target of a move":                   {paused(heldInTurn(first)), moved, "", true},
-		"a copy of a holder that may be live":    {heldInTurn(first), restored, "", false},
-		"an adoption during a pause":             {paused(heldInTurn(first)), adopter, "", false},
-		"a restore of a backup before a move":    {paused(heldInTurn(first, moved)), restored, "", true},
-		"the original after a restore":           {paused(heldInTurn(first, restored)), first, "", false},
-		"an original that was never the holder":  {paused(heldInTurn(restored)), first, "", false},
+		"the target of a move":                   {record: paused(heldInTurn(first)), manager: moved, takeOver: "", want: true},
+		"a copy of a holder that may be live":    {record: heldInTurn(first), manager: restored, takeOver: "", want: false},
+		"an adoption during a pause":             {record: paused(heldInTurn(first)), manager: adopter, takeOver: "", want: false},
+		"a restore of a backup before a move":    {record: paused(heldInTurn(first, moved)), manager: restored, takeOver: "", want: true},
+		"the original after a restore":           {record: paused(heldInTurn(first, restored)), manager: first, takeOver: "", want: false},
+		"an original that was never the holder":  {record: paused(heldInTurn(restored)), manager: first, takeOver: "", want: false},
 		"a second adoption":                      {heldInTurn(first), adopter, "", false},
-		"an adoption after the Cluster's end":    {Record{Manager: first, Released: true}, adopter, "", true},
+		"an adoption after the Cluster's end":    {record: Record{Manager: first, Released: true}, manager: adopter, takeOver: "", want: true},
 		"a take-over":                            {heldInTurn(first), adopter, "term-1", true},
-		"a take-over that was itself taken over": {heldInTurn(first, adopter, first), adopter, "term-1", false},
-		"a restore after a take-over":            {paused(heldInTurn(first, adopter)), restored, "", false},
-		"an earlier holder that takes it back":   {heldInTurn(first, adopter), first, "term-2", true},
+		"a take-over that was itself taken over": {record: heldInTurn(first, adopter, first), manager: adopter, takeOver: "term-1", want: false},
+		"a restore after a take-over":            {record: paused(heldInTurn(first, adopter)), manager: restored, takeOver: "", want: false},
+		"an earlier holder that takes it back":   {record: heldInTurn(first, adopter), manager: first, takeOver: "term-2", want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := test.record.Admits(test.manager, test.takeOver) || test.record.Yields(test.manager); got != test.want {
@@ -75,8 +76,8 @@ func TestRefusedManagerReturnsOnlyByATakeOver(t *testing.T) {
 	}
 }
 
-// The holder record also describes a run of the up command. HeldBy keeps that for the same holder. For a new holder it
-// drops the run, and lists the previous holder in Earlier.
+// The holder record also describes a run of the up command. HeldBy keeps that for the same holder. For a new holder
+// (moved) it drops the run, and lists the previous holder (first, with ID "1") in Earlier.
 func TestOnlyANewHolderDropsTheRunOfUp(t *testing.T) {
 	record := Record{Manager: first, Run: Run{Version: Version{Number: 7}}}
 

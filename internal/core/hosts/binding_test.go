@@ -14,6 +14,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Bind decides the next step of a TalosHostMachine: claim or adopt a host, label the Machine with it, link the Node, or
+// clean up. A Machine never moves to another host once it is labeled or provisioned. Each case edits a TalosHostMachine
+// that asks for host h, with h and spare free in failure domain rack1. A survivor is a host that still runs a worker of
+// the annotated cluster.
 func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 	type (
 		edit     = func(*hosts.Binding)

@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Ichor creates a TalosHostCluster for a Cluster whose Machines run on TalosHosts (onHosts), or that already refers to
+// one. It creates none for a Cluster that has another provider or a ClusterClass, is paused, or is being deleted.
 func TestOnlyAnActiveClusterOnHostsWithoutOtherInfrastructureGetsATalosHostCluster(t *testing.T) {
 	type spec = clusterv1.ClusterSpec
 

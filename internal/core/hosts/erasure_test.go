@@ -61,15 +61,19 @@ func afterReset(drives ...drive) hosts.Snapshot {
 	return s
 }
 
+// A reset is complete only when EPHEMERAL and the disk in wipeDisks, /dev/sdb, are blank. Ichor wipes what remains, but
+// only a disk that it recognizes by a unique serial number, because device paths can change at a reboot. before and
+// after are the drives at /dev/sdb and /dev/sdc before the reset and after it. ephemeral is whether that partition
+// survived, and wipes lists the devices to wipe now.
 func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
-	used := drive{"d", true}
-	blank := drive{"d", false}
-	other := drive{"other", true}
-	nameless := drive{"", true}
-	usedAt1 := drive{atPort + "1", true}
-	blankAt1 := drive{atPort + "1", false}
-	usedAt2 := drive{atPort + "2", true}
-	blankAt2 := drive{atPort + "2", false}
+	used := drive{serial: "d", hasData: true}
+	blank := drive{serial: "d", hasData: false}
+	other := drive{serial: "other", hasData: true}
+	nameless := drive{serial: "", hasData: true}
+	usedAt1 := drive{serial: atPort + "1", hasData: true}
+	blankAt1 := drive{serial: atPort + "1", hasData: false}
+	usedAt2 := drive{serial: atPort + "2", hasData: true}
+	blankAt2 := drive{serial: atPort + "2", hasData: false}
 	unprobed := func(s *hosts.Snapshot) { s.Node.DiskDetails["/dev/sdb"] = hosts.DiskDetails{Unprobed: true} }
 
 	for name, test := range map[string]struct {
@@ -124,7 +128,7 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		drives := []drive{{"listed", true}, {"kept", true}}
+		drives := []drive{{serial: "listed", hasData: true}, {serial: "kept", hasData: true}}
 		ephemeral := true
 		s := afterReset(drives...)
 
@@ -138,6 +142,7 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 
 			for _, device := range decision.Devices {
 				switch {
+				// The first case is a wipe that fails.
 				case random.IntN(4) > 0:
 				case device == "sda4":
 					ephemeral = false
@@ -150,8 +155,8 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 				machineGone(&s)
 			}
 
-			hasData := ephemeral || slices.Contains(drives, drive{"listed", true})
-			if freed := s.Record.Phase == infrastructurev1.HostAvailable; (freed && hasData) || !slices.Contains(drives, drive{"kept", true}) {
+			hasData := ephemeral || slices.Contains(drives, drive{serial: "listed", hasData: true})
+			if freed := s.Record.Phase == infrastructurev1.HostAvailable; (freed && hasData) || !slices.Contains(drives, drive{serial: "kept", hasData: true}) {
 				t.Fatalf("seed %d: %+v with %+v", seed, s.Record, drives)
 			}
 		}

@@ -15,6 +15,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A host in maintenance mode gets no config if the config's installer would not boot on it, or would lose what its boot
+// image has: Secure Boot, the platform, an overlay or extensions. booted sets the schematic of the boot image, and
+// specified the one that the user chose for the installer. problem is part of the message, or empty if the config is
+// sent.
 func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) {
 	var (
 		vanilla = &bootstrapv1.Schematic{}
@@ -64,16 +68,16 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 		"board":                      {given: given{cpu("arm64"), booted(board), specified(board)}},
 		"older boot image":           {given: given{runs("v1.11.5"), plain}},
 
-		"unsigned":                {given{secureBoot, booted(vanilla), plain}, "secureBoot of the TalosClusterConfig to Enabled, then delete Machine m"},
-		"unsigned, with a digest": {given{secureBoot, image("ghcr.io/siderolabs/installer:v1.13.9@sha256:" + strings.Repeat("a", 64))}, "unsigned"},
-		"Talos' default":          {given{secureBoot, runs("v1.13.9")}, "unsigned"},
-		"own keys":                {given{secureBoot, signed}, "its own keys"},
-		"metal on nocloud":        {given{on("nocloud"), plain}, "platform of the TalosClusterConfig to nocloud"},
-		"aws on metal":            {given{on("metal"), factory("aws-installer", vanilla)}, "would install aws"},
-		"overlay on amd64":        {given{cpu("amd64"), specified(board)}, "architecture amd64"},
-		"overlay lost":            {given{booted(board), specified(drivers)}, "overlay rpi_generic, which its installer lacks"},
-		"extensions lost":         {given{booted(drivers), plain}, "siderolabs/i915, and would lose them"},
-		"newer installer":         {given{image("r.example/own:v1.99.0")}, "would install Talos v1.99.0"},
+		"unsigned":                {given: given{secureBoot, booted(vanilla), plain}, problem: "secureBoot of the TalosClusterConfig to Enabled, then delete Machine m"},
+		"unsigned, with a digest": {given: given{secureBoot, image("ghcr.io/siderolabs/installer:v1.13.9@sha256:" + strings.Repeat("a", 64))}, problem: "unsigned"},
+		"Talos' default":          {given: given{secureBoot, runs("v1.13.9")}, problem: "unsigned"},
+		"own keys":                {given: given{secureBoot, signed}, problem: "its own keys"},
+		"metal on nocloud":        {given: given{on("nocloud"), plain}, problem: "platform of the TalosClusterConfig to nocloud"},
+		"aws on metal":            {given: given{on("metal"), factory("aws-installer", vanilla)}, problem: "would install aws"},
+		"overlay on amd64":        {given: given{cpu("amd64"), specified(board)}, problem: "architecture amd64"},
+		"overlay lost":            {given: given{booted(board), specified(drivers)}, problem: "overlay rpi_generic, which its installer lacks"},
+		"extensions lost":         {given: given{booted(drivers), plain}, problem: "siderolabs/i915, and would lose them"},
+		"newer installer":         {given: given{image("r.example/own:v1.99.0")}, problem: "would install Talos v1.99.0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
@@ -143,6 +147,8 @@ func TestFailingInstallIsReportedAndRetriedWithAGrowingDelay(t *testing.T) {
 	check.Equal(t, hosts.Attempts{}, hosts.Next(s).Record.Attempts)
 }
 
+// A provisioning host is in maintenance mode, with the boot ID "boot". If it accepted a config in an earlier boot, the
+// install has failed. If the config was sent in this boot, or was rejected, it is simply sent again.
 func TestOnlyAConfigThatWasAcceptedInAnEarlierBootCountsAsAFailedInstall(t *testing.T) {
 	sentTo := func(boot string) change { return func(s *hosts.Snapshot) { s.Record.Attempts.Boot = boot } }
 

@@ -21,6 +21,8 @@ func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T)
 	s.Spec.Release = infrastructurev1.ReleaseSpec{Policy: infrastructurev1.ReleaseRetain, WipeDisks: []string{"/dev/sdb", "/dev/sdc"}}
 	etcd := hosts.DiskDetails{Table: []volumes.Partition{{Device: "sda5", Label: "ETCD", Format: "xfs"}}}
 
+	// At the release, the host has an ETCD partition and data on /dev/sdb. showDisks attaches the drives as /dev/sdb and
+	// /dev/sdc, and false omits the EPHEMERAL partition. The message explains how to reset both by hand.
 	showDisks(&s, false, drive{serial: "data", hasData: true})
 	s.Node.DiskDetails["/dev/sda"] = etcd
 
@@ -40,6 +42,7 @@ func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T)
 	g.Expect(incomplete.Record.Phase).To(Equal(infrastructurev1.HostRetained))
 	g.Expect(incomplete.Message).To(And(ContainSubstring("serial late"), ContainSubstring("--drop-partition sda5 sdb sdc.")))
 
+	// Once the ETCD partition is gone and both drives are blank, the host is available.
 	showDisks(&s, false, drive{serial: "data"}, drive{serial: "late"})
 	g.Expect(hosts.Next(s).Record.Phase).To(Equal(infrastructurev1.HostAvailable))
 }

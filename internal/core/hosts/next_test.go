@@ -150,6 +150,9 @@ func checkNextStep(t *testing.T, from infrastructurev1.HostPhase, cases stepCase
 	}
 }
 
+// An unclaimed host is reported as available only if it responds in maintenance mode, has the recorded or specified
+// system UUID, and shares its address with no other host. Each case edits such a host, at 192.0.2.1, and expects a
+// reason and part of the message.
 func TestHostIsAvailableOnlyInMaintenanceModeWithItsOwnIdentity(t *testing.T) {
 	checkNextStep(t, infrastructurev1.HostAvailable, stepCases{
 		"in maintenance mode": {given{}, step{reason: infrastructurev1.AvailableReason}},
@@ -163,7 +166,10 @@ func TestHostIsAvailableOnlyInMaintenanceModeWithItsOwnIdentity(t *testing.T) {
 	})
 }
 
-// Unless a case says otherwise, the host is in maintenance mode, and its Machine has current bootstrap data.
+// A config holds secrets and erases a disk, so a claimed host gets it only if it is the expected machine and the config
+// can work on it. If the Machine no longer wants the host, it is freed. Each case edits a host in maintenance mode
+// whose Machine has current bootstrap data, and expects a step: a new phase, a Talos call, a reason and part of the
+// message.
 func TestClaimedHostGetsAConfigOnlyIfItsIdentityAndTheConfigAreVerified(t *testing.T) {
 	sendsConfig := step{enters: infrastructurev1.HostProvisioning, call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}
 
@@ -198,7 +204,10 @@ func TestClaimedHostGetsAConfigOnlyIfItsIdentityAndTheConfigAreVerified(t *testi
 	})
 }
 
-// Unless a case says otherwise, the host's own node has installed Talos and runs with its config.
+// A provisioning host becomes provisioned once its own node runs. While it stays in maintenance mode, the config is
+// sent again, unless one was just sent, the hardware differs, or the Machine is being deleted. Each case edits a host
+// whose node has installed Talos and started, and expects a step: a new phase, a Talos call, a reason and part of the
+// message.
 func TestProvisioningRetriesTheConfigUntilTheHostsOwnNodeHasStarted(t *testing.T) {
 	checkNextStep(t, infrastructurev1.HostProvisioning, stepCases{
 		"started":                         {given{}, step{enters: infrastructurev1.HostProvisioned, reason: infrastructurev1.ProvisionedReason}},
@@ -216,6 +225,10 @@ func TestProvisioningRetriesTheConfigUntilTheHostsOwnNodeHasStarted(t *testing.T
 	})
 }
 
+// A reset erases data, so a host is reset only after its Machine was deleted and drained. It is retained with its data
+// if the drain was skipped, the policy is Retain, or the whole Cluster is deleted without the policy Reset. Each case
+// edits a running host of Machine m in Cluster c, and expects a step: a new phase, a Talos call, a reason and part of
+// the message.
 func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.T) {
 	retainedBecause := func(message string) step {
 		return step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: message}
@@ -242,7 +255,9 @@ func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.
 	})
 }
 
-// Unless a case says otherwise, the Machine is deleted and drained, and its node still runs because no reset has reached it.
+// A releasing host is sent the reset again until it is back in maintenance mode, unless it is another machine or has
+// data at risk. It becomes available once its Machine is gone, or is retained after five minutes. Each case edits a
+// host that was released at 00:00, whose Machine m is deleted and drained, and whose node still runs.
 func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 	containerWasShutDown := func(s *hosts.Snapshot) {
 		s.Record.Container = true
@@ -273,6 +288,9 @@ func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 	})
 }
 
+// Ichor never resets a retained host, and only tells the user how to. The host becomes available once the same hardware
+// is in maintenance mode and its old Machine is gone. Each case edits a retained host that still has its config and no
+// Machine.
 func TestRetainedHostIsFreedOnlyAfterAManualResetOnceItsMachineIsGone(t *testing.T) {
 	checkNextStep(t, infrastructurev1.HostRetained, stepCases{
 		"still configured":       {given{}, step{reason: infrastructurev1.RetainedReason, message: "talosctl reset --nodes 192.0.2.1 "}},
@@ -282,6 +300,8 @@ func TestRetainedHostIsFreedOnlyAfterAManualResetOnceItsMachineIsGone(t *testing
 	})
 }
 
+// A host that is released during provisioning may already have registered a Node. Its name must be recorded with the
+// reset, because the host cannot report it afterward and the Node is still to be deleted.
 func TestNodeNameIsRecordedBeforeAProvisioningHostIsReset(t *testing.T) {
 	s := hostIn(infrastructurev1.HostProvisioning)
 	s.Node.NodeName = "node"
@@ -292,6 +312,8 @@ func TestNodeNameIsRecordedBeforeAProvisioningHostIsReset(t *testing.T) {
 	}
 }
 
+// A host's state is stored as JSON in an annotation, and this stored form must stay readable. A host whose record is
+// empty or has no known phase must not be claimed, because it may be in use.
 func TestStoredHostRecordIsDecodedAndValidated(t *testing.T) {
 	const stored = `{"phase":"Releasing","claim":{"clusterName":"c","machineName":"m","hostMachineName":"hm"},"systemUUID":"u","nodeName":"n",` +
 		`"lastCall":"2026-01-01T00:00:00Z","released":"2026-01-01T00:00:00Z","wiped":true,"problem":"p"}`

@@ -31,6 +31,8 @@ func TestSubnetLookupFallsBackToTalosDefaults(t *testing.T) {
 	}
 }
 
+// HasServiceFamily reports whether an address has the IP family of a service subnet. A Cluster that sets none has
+// Talos' default, which is IPv4.
 func TestDefaultServiceSubnetIsIPv4Only(t *testing.T) {
 	g := NewWithT(t)
 	cluster := &clusterv1.Cluster{}
@@ -38,8 +40,9 @@ func TestDefaultServiceSubnetIsIPv4Only(t *testing.T) {
 	g.Expect(hosts.HasServiceFamily(cluster, "2001:db8::1")).To(BeFalse())
 }
 
-// Some firmware reports the same placeholder UUID on every machine, so such a UUID cannot identify a host. true marks a
-// placeholder. The last two cases lie on either side of the threshold.
+// Some firmware reports the same placeholder UUID on every machine, so such a UUID cannot identify a host. A UUID is a
+// placeholder (true) if it is empty or one character fills more than half of its 36. The last two cases have 19 and 18
+// zeros.
 func TestEmptyOrLowEntropyUUIDsAreDetectedAsPlaceholders(t *testing.T) {
 	t.Parallel()
 

@@ -30,7 +30,7 @@ func legacySpec(content string) string {
 func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
-	in := input(t, "v1.13", true)
+	in := input(t, "v1.13", asControlPlane)
 
 	in.Patches = []*machineconfig.Patch{allowing(t, "a", "etcd-config, host-address,typo", legacySpec("cluster: {etcd: {extraArgs: {brand-new: ['1']}}}, machine: {certSANs: ['a b']}"))}
 	g.Expect(in.Patches[0].Check()).To(Succeed())
@@ -38,11 +38,13 @@ func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
 	rendered := mustRender(t, in)
 	g.Expect(rendered.Warnings).To(ConsistOf(HaveSuffix("[rule: etcd-config]"), HaveSuffix("[rule: host-address]"), ContainSubstring(`cannot override "typo"`)))
 
-	in.Patches = append(in.Patches, allowing(t, "b", "", legacySpec("cluster: {etcd: {extraArgs: {another-one: ['1']}}}")))
+	in.Patches = append(in.Patches, allowing(t, "b", allowNoRule, legacySpec("cluster: {etcd: {extraArgs: {another-one: ['1']}}}")))
 	_, err := machineconfig.Render(in)
 	g.Expect(machineconfig.Errors(err)).To(ConsistOf(MatchError(MatchRegexp(`TalosConfigPatch b .*\[rule: etcd-config\]$`))))
 }
 
+// Even a patch whose allow annotation lists every rule cannot touch the cluster's secrets, or pass a config that Talos
+// itself rejects, such as a volume without its required fields.
 func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
 	t.Parallel()
 
@@ -54,7 +56,7 @@ func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
 		"Talos, after an overridden error": "documents: [{kind: SysctlConfig, sysctlConfig: {params: {a.b: c}}}, {kind: UserVolumeConfig, userVolumeConfig: {name: a}}]",
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := input(t, "v1.13", true)
+			in := input(t, "v1.13", asControlPlane)
 			in.Patches = []*machineconfig.Patch{allowing(t, "a", strings.Trim(fmt.Sprint(rules.All()), "[]"), spec)}
 
 			_, err := machineconfig.Render(in)
@@ -63,12 +65,14 @@ func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
 	}
 }
 
+// These etcd flags can destroy data, so they fall under the rule data-loss. Patch a allows only the rule
+// component-flag, which must not let them pass.
 func TestDangerousEtcdFlagsAreRejectedEvenIfComponentFlagsAreAllowed(t *testing.T) {
 	t.Parallel()
 
 	for _, flag := range []string{"force-new-cluster", "force-new-cluster=true", "initial-cluster", "initial-cluster-state", "unsafe-no-fsync=true"} {
 		t.Run(flag, func(t *testing.T) {
-			in := input(t, "v1.13", true)
+			in := input(t, "v1.13", asControlPlane)
 			in.Patches = []*machineconfig.Patch{allowing(t, "a", "component-flag", legacySpec("cluster: {etcd: {extraArgs: {"+flag+": ['true']}}}"))}
 
 			_, err := machineconfig.Render(in)
@@ -82,9 +86,9 @@ func TestDangerousEtcdFlagsAreRejectedEvenIfComponentFlagsAreAllowed(t *testing.
 func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
-	in := input(t, "v1.13", false)
+	in := input(t, "v1.13", asWorker)
 
-	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec("machine: {nodeTaints: {gpu: 'true:NoSchedule'}}"))}
+	in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, legacySpec("machine: {nodeTaints: {gpu: 'true:NoSchedule'}}"))}
 	g.Expect(in.Patches[0].Check()).To(Succeed())
 
 	rendered := mustRender(t, in)
@@ -104,20 +108,20 @@ func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testin
 	t.Parallel()
 
 	for _, tc := range []struct{ deletions, legacy, want string }{
-		{"{kind: KubeletConfig}", "machine: {kubelet: {extraArgs: {v: ['2']}}}", "kubelet:v1.34.2"},
-		{"{kind: KubeletConfig}", "machine: {kubelet: {extraArgs: {v: ['2']}}}", "defaultRuntimeSeccompProfileEnabled: true"},
-		{"{kind: KubeSchedulerConfig}", "cluster: {scheduler: {extraArgs: {v: ['2']}}}", "kube-scheduler:v1.34.2"},
-		{"{kind: KubeControllerManagerConfig}", "cluster: {controllerManager: {extraArgs: {v: ['2']}}}", "kube-controller-manager:v1.34.2"},
-		{"{kind: KubeAPIServerConfig}, {kind: KubeAuthenticationConfig}", "cluster: {apiServer: {extraArgs: {v: ['2']}}}", "kube-apiserver:v1.34.2"},
-		{"{kind: KubeNetworkConfig}, {kind: KubeFlannelCNIConfig}", "cluster: {network: {cni: {name: none}}}", "10.244.0.0/16"},
+		{deletions: "{kind: KubeletConfig}", legacy: "machine: {kubelet: {extraArgs: {v: ['2']}}}", want: "kubelet:v1.34.2"},
+		{deletions: "{kind: KubeletConfig}", legacy: "machine: {kubelet: {extraArgs: {v: ['2']}}}", want: "defaultRuntimeSeccompProfileEnabled: true"},
+		{deletions: "{kind: KubeSchedulerConfig}", legacy: "cluster: {scheduler: {extraArgs: {v: ['2']}}}", want: "kube-scheduler:v1.34.2"},
+		{deletions: "{kind: KubeControllerManagerConfig}", legacy: "cluster: {controllerManager: {extraArgs: {v: ['2']}}}", want: "kube-controller-manager:v1.34.2"},
+		{deletions: "{kind: KubeAPIServerConfig}, {kind: KubeAuthenticationConfig}", legacy: "cluster: {apiServer: {extraArgs: {v: ['2']}}}", want: "kube-apiserver:v1.34.2"},
+		{deletions: "{kind: KubeNetworkConfig}, {kind: KubeFlannelCNIConfig}", legacy: "cluster: {network: {cni: {name: none}}}", want: "10.244.0.0/16"},
 	} {
 		t.Run(tc.deletions, func(t *testing.T) {
 			g := NewWithT(t)
-			in := input(t, "v1.14", true)
+			in := input(t, "v1.14", asControlPlane)
 			deletions := "deletions: [" + tc.deletions + "]"
-			g.Expect(allowing(t, "a", "", deletions).Check()).To(MatchError(HaveSuffix("[rule: required-document]")))
+			g.Expect(allowing(t, "a", allowNoRule, deletions).Check()).To(MatchError(HaveSuffix("[rule: required-document]")))
 
-			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec(tc.legacy))}
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, deletions+", "+legacySpec(tc.legacy))}
 
 			rendered := mustRender(t, in)
 			g.Expect(rendered.Bytes).To(ContainSubstring(tc.want))
@@ -125,6 +129,8 @@ func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testin
 	}
 }
 
+// Each patch risks data: two turn off a safety feature of etcd, and one mounts a directory over a user volume. It fails
+// the render, or only warns if its allow annotation lists the rule data-loss.
 func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
 	t.Parallel()
 
@@ -136,9 +142,9 @@ func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
 	} {
 		t.Run(spec, func(t *testing.T) {
 			g := NewWithT(t)
-			in := input(t, "v1.13", true)
+			in := input(t, "v1.13", asControlPlane)
 
-			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, spec)}
 			g.Expect(machineconfig.Render(in)).Error().To(MatchError(HaveSuffix("[rule: data-loss]")), spec)
 
 			in.Patches = []*machineconfig.Patch{allowing(t, "a", "data-loss", spec)}
@@ -147,17 +153,19 @@ func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
 	}
 }
 
+// Deleting KubeProxyConfig does not turn kube-proxy off, and only drops its pinned image. The render warns about that
+// unless the patch also disables kube-proxy.
 func TestDeletingTheKubeProxyDocumentWarnsUnlessKubeProxyIsDisabled(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
-	in := input(t, "v1.14", true)
+	in := input(t, "v1.14", asControlPlane)
 	deletions := "deletions: [{kind: KubeProxyConfig}]"
 
 	for _, spec := range []string{deletions, deletions + ", " + legacySpec("cluster: {proxy: {mode: ipvs}}")} {
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+		in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, spec)}
 		g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: unpinned-proxy]"))), spec)
 	}
 
-	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec("cluster: {proxy: {disabled: true}}"))}
+	in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, deletions+", "+legacySpec("cluster: {proxy: {disabled: true}}"))}
 	g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", BeEmpty()))
 }

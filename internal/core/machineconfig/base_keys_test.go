@@ -27,36 +27,40 @@ func withKeyDocuments(t *testing.T, contract string, controlPlane bool, document
 	return in
 }
 
-// The documents from spec.keyDocumentsSecretRef replace the generated etcd encryption settings, here adding key3. They
-// are masked, count toward the fingerprint, and never reach a worker. The boolean argument selects a control-plane
-// machine.
+// The documents from spec.keyDocumentsSecretRef replace the generated etcd encryption settings. twoKeys has the
+// bundle's key and a new one, key3, whose value begins with bmV3ZXI. The documents are masked, count toward the
+// fingerprint, and never reach a worker.
 func TestKeyDocumentsReplaceTheGeneratedOnesOnTheControlPlane(t *testing.T) {
 	g := NewWithT(t)
 	documents := fmt.Sprintf(twoKeys, testBundle(t).Secrets.SecretboxEncryptionSecret)
 
 	for _, contract := range []string{"v1.13", "v1.14"} {
-		in := withKeyDocuments(t, contract, true, documents)
+		in := withKeyDocuments(t, contract, asControlPlane, documents)
 
 		controlPlane := mustRender(t, in)
 		g.Expect(string(controlPlane.Bytes)).To(And(ContainSubstring("name: key3"), Not(ContainSubstring("secretboxEncryptionSecret"))))
 		g.Expect(controlPlane.Masked()).NotTo(ContainSubstring("bmV3ZXI"))
 
-		other, err := machineconfig.Fingerprint(withKeyDocuments(t, contract, true, documents+" # edited"))
+		other, err := machineconfig.Fingerprint(withKeyDocuments(t, contract, asControlPlane, documents+" # edited"))
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(machineconfig.Fingerprint(in)).NotTo(Equal(other))
 
-		worker := mustRender(t, withKeyDocuments(t, contract, false, documents))
+		worker := mustRender(t, withKeyDocuments(t, contract, asWorker, documents))
 		g.Expect(string(worker.Bytes)).NotTo(ContainSubstring("key3"))
 	}
 }
 
+// The documents from spec.keyDocumentsSecretRef must normally contain the encryption key of the secrets bundle. These
+// have another key, which is accepted because the bundle is only a placeholder.
 func TestKeyDocumentsAreNotComparedWithAPlaceholderBundle(t *testing.T) {
-	in := withKeyDocuments(t, "v1.14", true, fmt.Sprintf(twoKeys, "b2xkZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE="))
+	in := withKeyDocuments(t, "v1.14", asControlPlane, fmt.Sprintf(twoKeys, "b2xkZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE="))
 	in.PlaceholderBundle = true
 
 	NewWithT(t).Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
 }
 
+// The Secret in spec.keyDocumentsSecretRef may hold only key documents, and they must include the encryption key of the
+// secrets bundle. The error names the field, and never quotes the Secret's content ("hunter2").
 func TestKeyDocumentsOfAnotherClusterOrKindAreRejected(t *testing.T) {
 	for documents, want := range map[string]string{
 		fmt.Sprintf(twoKeys, "hunter2"):                                   "without the key from the secrets bundle",
@@ -64,7 +68,7 @@ func TestKeyDocumentsOfAnotherClusterOrKindAreRejected(t *testing.T) {
 		"hunter2: [": "and nothing else",
 	} {
 		t.Run(documents, func(t *testing.T) {
-			_, err := machineconfig.Render(withKeyDocuments(t, "v1.14", true, documents))
+			_, err := machineconfig.Render(withKeyDocuments(t, "v1.14", asControlPlane, documents))
 			NewWithT(t).Expect(err).To(MatchError(And(ContainSubstring("spec.keyDocumentsSecretRef"), ContainSubstring(want), Not(ContainSubstring("hunter2")))))
 		})
 	}

@@ -32,6 +32,8 @@ func everyContract(t *testing.T) []version.Contract {
 	return contracts
 }
 
+// For each config contract, both roles and each set of cluster settings in variants, Talos' own loader and validation
+// must accept the rendered config.
 func TestEveryContractRendersAValidConfig(t *testing.T) {
 	t.Parallel()
 
@@ -81,7 +83,7 @@ func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 			t.Run(name+"/"+contract, func(t *testing.T) {
 				t.Parallel()
 
-				in := input(t, contract, true)
+				in := input(t, contract, asControlPlane)
 				in.Bundle.Secrets.AESCBCEncryptionSecret = keys.aescbc
 				in.Bundle.Secrets.SecretboxEncryptionSecret = keys.secretbox
 

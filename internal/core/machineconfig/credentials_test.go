@@ -17,6 +17,9 @@ import (
 
 func ref(name string) *corev1.LocalObjectReference { return &corev1.LocalObjectReference{Name: name} }
 
+// A registry's credentials come from a Secret, whose keys and values must be usable by Talos. want is the error after
+// its source prefix, or empty if the Secret is accepted. Printing the credentials, with any format verb, must never
+// show the password.
 func TestRegistryCredentialsAreResolvedOrRejected(t *testing.T) {
 	t.Parallel()
 

@@ -22,18 +22,18 @@ func TestSettingThatAnotherPatchDeletesIsReported(t *testing.T) {
 	names := legacySpec("machine: {certSANs: [a.example.com, b.example.com]}")
 
 	for name, tc := range map[string]struct{ first, second, field string }{
-		"a field":          {legacySpec("machine: {sysctls: {vm.swappiness: '1'}}"), deleting("/machine/sysctls"), "Config: /machine/sysctls/vm.swappiness"},
-		"a list item":      {names, deleting("/machine/certSANs/b.example.com"), "Config: /machine/certSANs/1"},
-		"a document":       {resolver, "deletions: [{kind: ResolverConfig}]", "ResolverConfig: /nameservers/0/address"},
-		"a repeated value": {legacySpec("machine: {features: {hostDNS: {enabled: true}}}"), deleting("/machine/features/hostDNS"), "Config: /machine/features/hostDNS/enabled"},
-		"a generated one":  {names, deleting("/machine/features/hostDNS"), ""},
-		"a later setting":  {deleting("/machine/certSANs"), names, ""},
-		"its own setting":  {resolver, names + ", " + deleting("/machine/certSANs"), ""},
+		"a field":          {first: legacySpec("machine: {sysctls: {vm.swappiness: '1'}}"), second: deleting("/machine/sysctls"), field: "Config: /machine/sysctls/vm.swappiness"},
+		"a list item":      {first: names, second: deleting("/machine/certSANs/b.example.com"), field: "Config: /machine/certSANs/1"},
+		"a document":       {first: resolver, second: "deletions: [{kind: ResolverConfig}]", field: "ResolverConfig: /nameservers/0/address"},
+		"a repeated value": {first: legacySpec("machine: {features: {hostDNS: {enabled: true}}}"), second: deleting("/machine/features/hostDNS"), field: "Config: /machine/features/hostDNS/enabled"},
+		"a generated one":  {first: names, second: deleting("/machine/features/hostDNS"), field: ""},
+		"a later setting":  {first: deleting("/machine/certSANs"), second: names, field: ""},
+		"its own setting":  {first: resolver, second: names + ", " + deleting("/machine/certSANs"), field: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			in := input(t, "v1.13", true)
-			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", tc.first), controlPlanePatch(t, "b", tc.second)}
+			in := input(t, "v1.13", asControlPlane)
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, tc.first), controlPlanePatch(t, "b", tc.second)}
 
 			if warnings := mustRender(t, in).Warnings; tc.field == "" {
 				g.Expect(warnings).To(BeEmpty(), name)

@@ -16,7 +16,7 @@ import (
 func TestMistypedDeletionsAreReported(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	in.Patches = append(in.Patches, patch(t, `
 metadata: {name: p}
 spec:
@@ -54,7 +54,8 @@ spec:
 	}
 }
 
-// Deleting a protected setting is rejected from the patch alone, without rendering a machine.
+// A patch must not delete the cluster's secrets or a document that every node needs. Check rejects that from the patch
+// alone, without rendering a machine. Each deletion maps to part of its error, or to "" if it is allowed.
 func TestDeletionsOfProtectedBaseSettingsAreRejected(t *testing.T) {
 	t.Parallel()
 

@@ -56,6 +56,7 @@ func TestConfigDocumentsRestartOnlyWhatTalosRunsDifferently(t *testing.T) {
 
 				g.Expect(unexpected).To(BeEmpty())
 				g.Expect(changes.Effect()).To(BeNumerically("<=", configchange.Restart))
+				// The move really happens: a control-plane config of a contract before v1.14 gains a document.
 				g.Expect(slices.Contains(changes.Paths(), "KubeNetworkConfig")).To(Equal(controlPlane && minor < 14))
 			})
 		}
@@ -72,7 +73,7 @@ func TestConfigDocumentsLeaveASectionThatAPatchUses(t *testing.T) {
 		"deleted": "deletions: [{kind: Config, path: /machine/kubelet/defaultRuntimeSeccompProfileEnabled}]",
 	} {
 		t.Run(name, func(t *testing.T) {
-			rendered := mustRender(t, onTalos114(withPatch(t, input(t, "v1.12", true), "", spec), "v1.14"))
+			rendered := mustRender(t, onTalos114(withPatch(t, input(t, "v1.12", asControlPlane), allowNoRule, spec), "v1.14"))
 			NewWithT(t).Expect(string(rendered.Bytes)).To(And(ContainSubstring("kind: KubeAPIServerConfig"), Not(ContainSubstring("kind: KubeletConfig"))), name)
 		})
 	}
@@ -84,7 +85,7 @@ func TestConfigDocumentsAndAKubernetesUpgradeGoOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	legacy := onTalos114(input(t, "v1.13", true), "")
+	legacy := onTalos114(input(t, "v1.13", asControlPlane), "")
 	moved := onTalos114(legacy, "v1.14")
 	upgraded := atVersion(moved, "v1.35.4")
 
@@ -93,5 +94,6 @@ func TestConfigDocumentsAndAKubernetesUpgradeGoOneAfterTheOther(t *testing.T) {
 	g.Expect(machineconfig.Render(onNode(t, upgraded, moved))).Error().NotTo(HaveOccurred())
 
 	changes := configchange.Diff(parsedConfig(t, moved), parsedConfig(t, upgraded), version.Newest().Talos(), configchange.Node{})
+	// After the move, the upgrade still changes all five images: the kubelet, kube-proxy and the three static pods.
 	g.Expect(changes.Images(parsedConfig(t, upgraded))).To(And(HaveLen(5), HaveEach(HaveSuffix(":v1.35.4"))))
 }

@@ -54,7 +54,10 @@ const (
 	byFile       = "connectionInfo: {type: KubeConfigFile, kubeConfigFile: /var/webhook.yaml}"
 )
 
-// Kubernetes components would fail to start with these embedded configs, or would ignore them.
+// A Talos config embeds configs of Kubernetes components, which Talos does not validate. One that the component would
+// fail on or ignore must be rejected, with an error that names the patch (the prefix bad) and the field, and contains
+// says. embeddedPlaces has, for each place, the wrapping document and its location in the v1.14 form and the legacy
+// form.
 func TestInvalidEmbeddedConfigsAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -218,6 +221,9 @@ var wrongAuthorizer = map[string]struct{ config, field, says string }{
 	"wrong expression": {"{" + webhook + ", " + byFile + ", matchConditions: [{expression: request.usr}]}", "/matchConditions/0/expression", "compilation failed"},
 }
 
+// The validation of embedded Kubernetes configs must not reject realistic ones. Each case has a place, such as the
+// kubelet config or the audit policy, and the config to embed. embeddedPlaces wraps it in a v1.14 document and in the
+// legacy form, where the place has one.
 func TestCommonEmbeddedConfigsAreAccepted(t *testing.T) {
 	t.Parallel()
 
@@ -276,7 +282,7 @@ func renderTalos(t *testing.T, contract, document string) error {
 	t.Helper()
 
 	patch := talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, document)
-	in := input(t, contract, true)
+	in := input(t, contract, asControlPlane)
 	in.Patches = append(in.Patches, patch)
 
 	config, err := machineconfig.Render(in)
@@ -287,6 +293,8 @@ func renderTalos(t *testing.T, contract, document string) error {
 	return err
 }
 
+// The API server does not start with two Node or two RBAC authorizers, or with an invalid authorizer name. The error
+// names the patch (the prefix bad), the document and the field. Talos generates an authorizer named rbac.
 func TestDuplicateAuthorizerTypesAndInvalidAuthorizerNamesAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -314,7 +322,8 @@ func TestDuplicateAuthorizerTypesAndInvalidAuthorizerNamesAreRejected(t *testing
 	}
 }
 
-// These kubelet configs are invalid alone, but valid with the accompanying flags.
+// The kubelet's flags override its config file, so validation must consider both. Each config is invalid alone, but
+// valid with its flag. With an unrelated flag (v) instead, it must still be rejected.
 func TestKubeletFlagsOverrideTheKubeletConfig(t *testing.T) {
 	t.Parallel()
 

@@ -19,7 +19,7 @@ import (
 func fingerprinted(t *testing.T) machineconfig.Input {
 	t.Helper()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	config := clusterConfig(&in)
 	config.Spec.Registries = []bootstrapv1.Registry{{Host: "r.example.com", Username: "puller", AuthSecretRef: ref("registry")}}
 	in.Patches = append(in.Patches, patch(t, tunnel))
@@ -57,6 +57,9 @@ func TestRenderInputFingerprintIsStableAcrossReleases(t *testing.T) {
 	check.Equal(t, want, got)
 }
 
+// The fingerprint shows whether a config must be rendered again. It changes with everything that the config depends on,
+// and with nothing else, such as the UIDs that a move changes. fingerprinted is a worker of cluster c1 with a registry
+// password and a patch that refers to a Secret.
 func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 	t.Parallel()
 
@@ -70,53 +73,53 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 		change func(*machineconfig.Input)
 		same   bool
 	}{
-		"identity of the objects": {func(in *machineconfig.Input) {
+		"identity of the objects": {change: func(in *machineconfig.Input) {
 			in.Cluster.UID = "another"
 			in.Cluster.ResourceVersion = "9"
 			in.Cluster.Generation = 9
 			in.TalosConfig.UID = "another"
 			in.ClusterConfig.UID = "another"
 			in.ClusterConfig.Generation = 9
-		}, true},
-		"labels and annotations": {func(in *machineconfig.Input) {
+		}, same: true},
+		"labels and annotations": {change: func(in *machineconfig.Input) {
 			in.ClusterConfig.Labels = map[string]string{"moved": "true"}
 			in.TalosConfig.Annotations = map[string]string{"moved": "true"}
-		}, true},
-		"patch of another cluster": {func(in *machineconfig.Input) {
+		}, same: true},
+		"patch of another cluster": {change: func(in *machineconfig.Input) {
 			in.Patches = append(in.Patches, patch(t, "{metadata: {name: other}, spec: {clusterName: c9, layer: Cluster, deletions: [{kind: Config, path: /machine/sysctls}]}}"))
-		}, true},
-		"contract":           {func(in *machineconfig.Input) { in.Contract = contract }, false},
-		"endpoint":           {func(in *machineconfig.Input) { in.Cluster.Spec.ControlPlaneEndpoint.Port++ }, false},
-		"networks":           {func(in *machineconfig.Input) { in.Cluster.Spec.ClusterNetwork.ServiceDomain = "example.com" }, false},
-		"Kubernetes version": {func(in *machineconfig.Input) { in.Machine.KubernetesVersion = "v1.36.9" }, false},
-		"label of a machine": {func(in *machineconfig.Input) { in.Machine.Labels = map[string]string{"pool": "gpu"} }, false},
-		"taint": {func(in *machineconfig.Input) {
+		}, same: true},
+		"contract":           {change: func(in *machineconfig.Input) { in.Contract = contract }, same: false},
+		"endpoint":           {change: func(in *machineconfig.Input) { in.Cluster.Spec.ControlPlaneEndpoint.Port++ }, same: false},
+		"networks":           {change: func(in *machineconfig.Input) { in.Cluster.Spec.ClusterNetwork.ServiceDomain = "example.com" }, same: false},
+		"Kubernetes version": {change: func(in *machineconfig.Input) { in.Machine.KubernetesVersion = "v1.36.9" }, same: false},
+		"label of a machine": {change: func(in *machineconfig.Input) { in.Machine.Labels = map[string]string{"pool": "gpu"} }, same: false},
+		"taint": {change: func(in *machineconfig.Input) {
 			in.Machine.Taints = []clusterv1.MachineTaint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}
-		}, false},
-		"TalosConfig": {func(in *machineconfig.Input) {
+		}, same: false},
+		"TalosConfig": {change: func(in *machineconfig.Input) {
 			in.TalosConfig.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName
-		}, false},
-		"TalosClusterConfig":         {func(in *machineconfig.Input) { in.ClusterConfig.Spec.CertSANs = []string{"a.example.com"} }, false},
-		"password":                   {func(in *machineconfig.Input) { resolvePassword(t, in, "another") }, false},
-		"key that a patch refers to": {func(in *machineconfig.Input) { refer(in, "another") }, false},
-		"no patch":                   {func(in *machineconfig.Input) { in.Patches = nil }, false},
-		"storage": {func(in *machineconfig.Input) {
+		}, same: false},
+		"TalosClusterConfig":         {change: func(in *machineconfig.Input) { in.ClusterConfig.Spec.CertSANs = []string{"a.example.com"} }, same: false},
+		"password":                   {change: func(in *machineconfig.Input) { resolvePassword(t, in, "another") }, same: false},
+		"key that a patch refers to": {change: func(in *machineconfig.Input) { refer(in, "another") }, same: false},
+		"no patch":                   {change: func(in *machineconfig.Input) { in.Patches = nil }, same: false},
+		"storage": {change: func(in *machineconfig.Input) {
 			in.Storages = append(in.Storages, bootstrapv1.TalosStorage{
 				ObjectMeta: metav1.ObjectMeta{Name: "s", Namespace: namespace},
 				Spec: bootstrapv1.TalosStorageSpec{
 					ClusterTargeting: bootstrapv1.ClusterTargeting{ClusterName: "c1"}, Preset: bootstrapv1.StoragePresetLonghornV1,
 				},
 			})
-		}, false},
-		"token of the bundle": {func(in *machineconfig.Input) {
+		}, same: false},
+		"token of the bundle": {change: func(in *machineconfig.Input) {
 			bundle := *in.Bundle
 			info := *in.Bundle.TrustdInfo
 			info.Token = "another"
 			bundle.TrustdInfo = &info
 			in.Bundle = &bundle
-		}, false},
+		}, same: false},
 		// The fingerprint is keyed with the CA key, so that nobody can test guessed secret values against it.
-		"key of the Talos CA": {func(in *machineconfig.Input) {
+		"key of the Talos CA": {change: func(in *machineconfig.Input) {
 			bundle := *in.Bundle
 			certs := *in.Bundle.Certs
 			authority := *in.Bundle.Certs.OS
@@ -124,7 +127,7 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 			certs.OS = &authority
 			bundle.Certs = &certs
 			in.Bundle = &bundle
-		}, false},
+		}, same: false},
 	}
 
 	for name, test := range tests {

@@ -17,7 +17,7 @@ import (
 func newHost(t *testing.T, contract string) machineconfig.Input {
 	t.Helper()
 
-	in := input(t, contract, true)
+	in := input(t, contract, asControlPlane)
 	withInstall(&in)
 	in.Machine.Labels[infrastructurev1.HostLabel] = "h1"
 	in.FirstInstall = true
@@ -25,6 +25,9 @@ func newHost(t *testing.T, contract string) machineconfig.Input {
 	return in
 }
 
+// A config that leaves a new host without an IP address (no-address), or a volume without space beside EPHEMERAL
+// (no-room), fails the first install. newHost installs to /dev/sda, and withPatch adds the documents as a patch named
+// harm. A case without a rule must pass both checks.
 func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 	t.Parallel()
 
@@ -41,27 +44,27 @@ func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 	}
 
 	for name, tc := range map[string]struct{ contract, documents, rule string }{
-		"only an MTU":            {"v1.12", mtu, "no-address"},
-		"only a dummy address":   {"v1.14", "{kind: DummyLinkConfig, dummyLinkConfig: {name: d0, addresses: [{address: 192.0.2.9/32}]}}", "no-address"},
-		"only a virtual IP":      {"v1.13", legacyLink("vip: {ip: 192.0.2.10}"), "no-address"},
-		"MTU with DHCP":          {"v1.13", mtu + ", {kind: DHCPv4Config, dhcpv4Config: {name: eno1}}", ""},
-		"MTU with legacy DHCP":   {"v1.13", "{kind: LinkConfig, linkConfig: {name: eno2, mtu: 9000}}, " + legacyLink("dhcp: true"), ""},
-		"address on a VLAN":      {"v1.13", legacyLink("vlans: [{vlanId: 7, addresses: [192.0.2.9/24]}]"), ""},
-		"system disk":            {"v1.12", volume("system_disk && disk.size > 10u * GB"), "no-room"},
-		"install disk by name":   {"v1.13", volume(`disk.dev_path == "/dev/sda"`), "no-room"},
-		"unattended install":     {"v1.14", volume(`disk.dev_path == "/dev/sda"`), "no-room"},
-		"swap":                   {"v1.14", "{kind: SwapVolumeConfig, swapVolumeConfig: {name: a, provisioning: {diskSelector: {match: system_disk}, maxSize: 1GiB}}}", "no-room"},
-		"grow is not a limit":    {"v1.13", volume("system_disk") + ", " + ephemeral + "grow: false}}}", "no-room"},
-		"all of the disk":        {"v1.13", volume("system_disk") + ", " + ephemeral + "maxSize: 100%}}}", "no-room"},
-		"limited EPHEMERAL":      {"v1.13", volume("system_disk") + ", " + ephemeral + "maxSize: 50GiB}}}", ""},
-		"EPHEMERAL elsewhere":    {"v1.13", volume("system_disk") + ", " + ephemeral + "diskSelector: {match: '!system_disk'}}}}", ""},
-		"another disk can match": {"v1.13", volume(`system_disk || disk.transport == "nvme"`), ""},
+		"only an MTU":            {contract: "v1.12", documents: mtu, rule: "no-address"},
+		"only a dummy address":   {contract: "v1.14", documents: "{kind: DummyLinkConfig, dummyLinkConfig: {name: d0, addresses: [{address: 192.0.2.9/32}]}}", rule: "no-address"},
+		"only a virtual IP":      {contract: "v1.13", documents: legacyLink("vip: {ip: 192.0.2.10}"), rule: "no-address"},
+		"MTU with DHCP":          {contract: "v1.13", documents: mtu + ", {kind: DHCPv4Config, dhcpv4Config: {name: eno1}}", rule: ""},
+		"MTU with legacy DHCP":   {contract: "v1.13", documents: "{kind: LinkConfig, linkConfig: {name: eno2, mtu: 9000}}, " + legacyLink("dhcp: true"), rule: ""},
+		"address on a VLAN":      {contract: "v1.13", documents: legacyLink("vlans: [{vlanId: 7, addresses: [192.0.2.9/24]}]"), rule: ""},
+		"system disk":            {contract: "v1.12", documents: volume("system_disk && disk.size > 10u * GB"), rule: "no-room"},
+		"install disk by name":   {contract: "v1.13", documents: volume(`disk.dev_path == "/dev/sda"`), rule: "no-room"},
+		"unattended install":     {contract: "v1.14", documents: volume(`disk.dev_path == "/dev/sda"`), rule: "no-room"},
+		"swap":                   {contract: "v1.14", documents: "{kind: SwapVolumeConfig, swapVolumeConfig: {name: a, provisioning: {diskSelector: {match: system_disk}, maxSize: 1GiB}}}", rule: "no-room"},
+		"grow is not a limit":    {contract: "v1.13", documents: volume("system_disk") + ", " + ephemeral + "grow: false}}}", rule: "no-room"},
+		"all of the disk":        {contract: "v1.13", documents: volume("system_disk") + ", " + ephemeral + "maxSize: 100%}}}", rule: "no-room"},
+		"limited EPHEMERAL":      {contract: "v1.13", documents: volume("system_disk") + ", " + ephemeral + "maxSize: 50GiB}}}", rule: ""},
+		"EPHEMERAL elsewhere":    {contract: "v1.13", documents: volume("system_disk") + ", " + ephemeral + "diskSelector: {match: '!system_disk'}}}}", rule: ""},
+		"another disk can match": {contract: "v1.13", documents: volume(`system_disk || disk.transport == "nvme"`), rule: ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			g := NewWithT(t)
-			in := withPatch(t, newHost(t, tc.contract), "", "documents: ["+tc.documents+"]")
+			in := withPatch(t, newHost(t, tc.contract), allowNoRule, "documents: ["+tc.documents+"]")
 			if tc.rule == "" {
 				g.Expect(renderWarnings(t, in)).NotTo(ContainSubstring("[rule: no-"))
 
@@ -69,6 +72,7 @@ func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 			}
 
 			g.Expect(machineconfig.Render(in)).Error().To(MatchError(And(ContainSubstring("TalosConfigPatch harm"), ofRule(tc.rule))))
+			// It is only a warning if the patch allows the rule, or if the machine is already installed.
 			g.Expect(renderWarnings(t, withPatch(t, newHost(t, tc.contract), tc.rule, "documents: ["+tc.documents+"]"))).To(ContainSubstring(tc.rule))
 
 			in.FirstInstall = false
@@ -84,7 +88,7 @@ func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testin
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
+	in := withPatch(t, newHost(t, "v1.13"), allowNoRule, "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
 
 	running := machineconfig.Peer{Machine: in.Machine, TalosConfig: in.TalosConfig}
 	running.Machine.Name = "running"
@@ -99,11 +103,13 @@ func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testin
 	g.Expect(machineconfig.Render(in)).Error().To(MatchError(ofRule("no-address")))
 }
 
+// The patch configures a link without an address. That is only a warning for a machine that is not on a TalosHost,
+// because its platform may supply one. An ip= kernel argument removes the warning.
 func TestConfigWithoutAnIPAddressOnlyWarnsForAMachineWithoutATalosHost(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
+	in := withPatch(t, newHost(t, "v1.13"), allowNoRule, "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
 
 	delete(in.Machine.Labels, infrastructurev1.HostLabel)
 	g.Expect(renderWarnings(t, in)).To(ofRule("no-address"))
@@ -112,15 +118,17 @@ func TestConfigWithoutAnIPAddressOnlyWarnsForAMachineWithoutATalosHost(t *testin
 	g.Expect(renderWarnings(t, in)).NotTo(ContainSubstring("no-address"))
 }
 
+// Pod and service subnets that Kubernetes cannot work with fail the render of a new cluster. Once a node runs with this
+// Cluster (InUse), they only cause a warning, so that its machines can still be replaced.
 func TestUnusablePodOrServiceSubnetsFailANewClusterButOnlyWarnLater(t *testing.T) {
 	t.Parallel()
 
 	for _, tc := range []struct{ contract, pods, services, want string }{
-		{"v1.12", "10.244.0.0/25", "10.96.0.0/12", "smaller than the /24"},
-		{"v1.13", "fd00::/32", "fd01::/112", "more than 16 bits larger"},
-		{"v1.13", "10.244.0.0/16", "10.96.0.0/29", "too small for the cluster DNS"},
-		{"v1.13", "10.100.0.0/16", "10.96.0.0/12", "overlaps"},
-		{"v1.14", "10.0.0.0/8", "10.96.0.0/12", "overlaps"},
+		{contract: "v1.12", pods: "10.244.0.0/25", services: "10.96.0.0/12", want: "smaller than the /24"},
+		{contract: "v1.13", pods: "fd00::/32", services: "fd01::/112", want: "more than 16 bits larger"},
+		{contract: "v1.13", pods: "10.244.0.0/16", services: "10.96.0.0/29", want: "too small for the cluster DNS"},
+		{contract: "v1.13", pods: "10.100.0.0/16", services: "10.96.0.0/12", want: "overlaps"},
+		{contract: "v1.14", pods: "10.0.0.0/8", services: "10.96.0.0/12", want: "overlaps"},
 	} {
 		t.Run(tc.contract, func(t *testing.T) {
 			g := NewWithT(t)
@@ -136,12 +144,13 @@ func TestUnusablePodOrServiceSubnetsFailANewClusterButOnlyWarnLater(t *testing.T
 	}
 }
 
+// A /25 pod subnet cannot hold the default /24 of a node. It must be accepted if a patch gives each node a /27.
 func TestSmallPodSubnetWorksWithASmallerNodeMask(t *testing.T) {
 	t.Parallel()
 
 	in := newHost(t, "v1.13")
 	in.Cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"10.244.0.0/25"}
-	in = withPatch(t, in, "", legacySpec("cluster: {controllerManager: {extraArgs: {node-cidr-mask-size-ipv4: ['27']}}}"))
+	in = withPatch(t, in, allowNoRule, legacySpec("cluster: {controllerManager: {extraArgs: {node-cidr-mask-size-ipv4: ['27']}}}"))
 
 	NewWithT(t).Expect(renderWarnings(t, in)).NotTo(ContainSubstring("cluster-subnets"))
 }
@@ -154,12 +163,12 @@ func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 
 	const rule = "kubelet-sysctl"
 
-	worker := input(t, "v1.13", false)
+	worker := input(t, "v1.13", asWorker)
 	worker.FirstInstall = true
 	worker.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: harm}, spec: {layer: Role, clusterName: c1, role: Worker, "+
 		legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}")+"}}")}
 
-	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", true).Machine, TalosConfig: worker.TalosConfig}
+	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", asControlPlane).Machine, TalosConfig: worker.TalosConfig}
 	otherWorker := machineconfig.Peer{Machine: worker.Machine, TalosConfig: worker.TalosConfig}
 	poolInstance := machineconfig.Peer{Machine: worker.Machine, TalosConfig: &bootstrapv1.TalosConfig{}}
 
@@ -168,12 +177,12 @@ func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 		joined     []machineconfig.Peer
 		rejected   bool
 	}{
-		"no worker is left":                  {"", []machineconfig.Peer{controlPlane}, false},
-		"the workers are of a MachinePool":   {"", []machineconfig.Peer{controlPlane, poolInstance}, false},
-		"the cluster knew only another rule": {"firewall", []machineconfig.Peer{controlPlane}, false},
-		"the cluster knew the rule":          {rules.ForNewMachines(), []machineconfig.Peer{controlPlane}, true},
-		"a worker does not run the patch":    {"", []machineconfig.Peer{controlPlane, otherWorker}, true},
-		"the cluster has no node":            {"", nil, true},
+		"no worker is left":                  {knownRules: "", joined: []machineconfig.Peer{controlPlane}, rejected: false},
+		"the workers are of a MachinePool":   {knownRules: "", joined: []machineconfig.Peer{controlPlane, poolInstance}, rejected: false},
+		"the cluster knew only another rule": {knownRules: "firewall", joined: []machineconfig.Peer{controlPlane}, rejected: false},
+		"the cluster knew the rule":          {knownRules: rules.ForNewMachines(), joined: []machineconfig.Peer{controlPlane}, rejected: true},
+		"a worker does not run the patch":    {knownRules: "", joined: []machineconfig.Peer{controlPlane, otherWorker}, rejected: true},
+		"the cluster has no node":            {knownRules: "", joined: nil, rejected: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := worker
@@ -199,12 +208,12 @@ func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 func TestAcceptedOutageRulePassesANewMachineOnlyIfNoNodeCanShowOtherwise(t *testing.T) {
 	t.Parallel()
 
-	worker := input(t, "v1.13", false)
+	worker := input(t, "v1.13", asWorker)
 	worker.FirstInstall = true
 	worker.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: harm, annotations: {"+bootstrapv1.AcceptAnnotation+": kubelet-sysctl}}, "+
 		"spec: {layer: Role, clusterName: c1, role: Worker, "+legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}")+"}}")}
 
-	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", true).Machine, TalosConfig: worker.TalosConfig}
+	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", asControlPlane).Machine, TalosConfig: worker.TalosConfig}
 	otherWorker := machineconfig.Peer{Machine: worker.Machine, TalosConfig: worker.TalosConfig}
 	noPatch := map[machineconfig.ObjectKey]bool{}
 	thePatch := map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindTalosConfigPatch, Name: "harm"}: true}
@@ -214,11 +223,11 @@ func TestAcceptedOutageRulePassesANewMachineOnlyIfNoNodeCanShowOtherwise(t *test
 		inUse    map[machineconfig.ObjectKey]bool
 		rejected bool
 	}{
-		"the nodes have not been read":   {nil, nil, true},
-		"the first adopted node":         {nil, noPatch, false},
-		"the first adopted worker":       {[]machineconfig.Peer{controlPlane}, noPatch, false},
-		"a worker runs the patch":        {[]machineconfig.Peer{otherWorker}, thePatch, false},
-		"a worker runs an earlier patch": {[]machineconfig.Peer{otherWorker}, noPatch, true},
+		"the nodes have not been read":   {joined: nil, inUse: nil, rejected: true},
+		"the first adopted node":         {joined: nil, inUse: noPatch, rejected: false},
+		"the first adopted worker":       {joined: []machineconfig.Peer{controlPlane}, inUse: noPatch, rejected: false},
+		"a worker runs the patch":        {joined: []machineconfig.Peer{otherWorker}, inUse: thePatch, rejected: false},
+		"a worker runs an earlier patch": {joined: []machineconfig.Peer{otherWorker}, inUse: noPatch, rejected: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := worker

@@ -37,7 +37,8 @@ func testBundle(t testing.TB) *machinerysecrets.Bundle {
 	return bundle
 }
 
-// input returns the render input for a worker of a plain cluster.
+// input returns the render input for a machine of the plain cluster c1: cp1 if controlPlane is set, or else the worker
+// w1.
 func input(t testing.TB, contract string, controlPlane bool) machineconfig.Input {
 	t.Helper()
 
@@ -228,3 +229,9 @@ func hides(t *testing.T, text, secret string) {
 		t.Errorf("%q is shown in:\n%s", secret, text)
 	}
 }
+
+// Values of the controlPlane parameter of input and similar helpers.
+const asControlPlane, asWorker = true, false
+
+// allowNoRule is an allow annotation that overrides no validation rule.
+const allowNoRule = ""

@@ -13,8 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// The validation rule "cluster-secret" rejects the flags that are on the deny lists of Talos 1.12 to 1.14. The other
-// flags in this test are on none of those lists.
+// A component flag that redirects credentials or data is an error or a warning, as its rule's severity says. Each case
+// has a config section, the expected rule ("" for none), and space-separated flags that are set one at a time.
+// ClusterSecret covers exactly the flags that Talos 1.12 to 1.14 deny.
 func TestCredentialAndDataFlagsAreRejectedOrCauseWarnings(t *testing.T) {
 	t.Parallel()
 
@@ -61,8 +62,8 @@ func TestCredentialAndDataFlagsAreRejectedOrCauseWarnings(t *testing.T) {
 				content := fmt.Sprintf(tc.section, flag)
 				tagged := HaveSuffix("[rule: " + string(tc.rule) + "]")
 
-				in := input(t, "v1.13", true)
-				in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec(content))}
+				in := input(t, "v1.13", asControlPlane)
+				in.Patches = []*machineconfig.Patch{allowing(t, "a", allowNoRule, legacySpec(content))}
 				rendered, err := machineconfig.Render(in)
 
 				switch {

@@ -59,7 +59,7 @@ func FuzzReferences(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, place uint8, before, after string) {
-		in := input(t, "v1.14", true)
+		in := input(t, "v1.14", asControlPlane)
 		in.Provenance = true
 		in.Patches = []*machineconfig.Patch{
 			patch(t, "metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, documents: ["+referring[int(place)%len(referring)]+"]}"),
@@ -114,7 +114,7 @@ func FuzzProvenance(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, first, second string) {
-		in := input(t, "v1.14", true)
+		in := input(t, "v1.14", asControlPlane)
 
 		var objects, before []*bootstrapv1.TalosConfigPatch
 

@@ -26,7 +26,9 @@ var variants = map[string]func(testing.TB, *machineconfig.Input){
 	"registries-and-storage": func(t testing.TB, in *machineconfig.Input) { withRegistries(t, in); withStorage(in) },
 }
 
-// A new contract without golden files fails this test, which forces a review of the format's changes.
+// For each supported contract, role and set of cluster settings in variants, the config must match its golden file,
+// pass Talos' validation, and be the same when rendered again. A new contract without golden files fails this test,
+// which forces a review of the format's changes.
 func TestEverySupportedContractMatchesGoldenFiles(t *testing.T) {
 	t.Parallel()
 
@@ -95,12 +97,13 @@ func loadsAndValidates(t *testing.T, config []byte) {
 	check.NoError(t, err)
 }
 
-// The masked config is searched for every secret in the golden config.
+// Masked must hide every secret of the render input (secretsOf) that the config contains. The last check confirms that
+// the unmasked config does contain one.
 func TestMaskedConfigShowsNoSecret(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
-		in := input(t, contract.String(), true)
+		in := input(t, contract.String(), asControlPlane)
 		withInstall(&in)
 		withRegistries(t, &in)
 

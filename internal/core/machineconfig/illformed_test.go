@@ -71,6 +71,9 @@ var wrongAlone = map[string]struct{ contract, document, want string }{
 	},
 }
 
+// A patch that is invalid for any machine must be rejected with the same error at admission and at render time. The
+// three tables hold such documents, each with a contract and the start of its error after the patch's name (bad). No
+// error may quote the secret "hunter2".
 func TestPatchesThatAreInvalidAloneAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -97,7 +100,8 @@ func TestPatchesThatAreInvalidAloneAreRejected(t *testing.T) {
 	}
 }
 
-// Each patch resembles an invalid one in wrongAlone but is valid, so the checks must not reject it.
+// Each document resembles one that validation rejects, but is valid, so the render must succeed. A case has a config
+// contract and a document in Talos' format.
 func TestPatchesThatAreValidAloneAreAccepted(t *testing.T) {
 	t.Parallel()
 

@@ -11,18 +11,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
+// A patch (named harm) replaces the legacy API server section of a v1.13 config with a KubeAPIServerConfig. The API
+// server then also needs authentication and authorizer documents. The render reports both as missing, and succeeds once
+// the patch adds them.
 func TestAPIServerDocumentNeedsItsAuthenticationAndAuthorizers(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := onTalos114(input(t, "v1.13", true), "")
+	in := onTalos114(input(t, "v1.13", asControlPlane), "")
 	server := "deletions: [{kind: Config, path: /cluster/apiServer}], documents: [{kind: KubeAPIServerConfig, " +
 		"kubeAPIServerConfig: {image: 'registry.k8s.io/kube-apiserver:" + in.Machine.KubernetesVersion + "'}}"
 
-	_, err := machineconfig.Render(withPatch(t, in, "", server+"]"))
+	_, err := machineconfig.Render(withPatch(t, in, allowNoRule, server+"]"))
 	g.Expect(err).To(MatchError(MatchRegexp(`(?s)harm.*without a KubeAuthenticationConfig.*harm.*without a KubeAuthorizerConfig.*required-document`)))
 
-	mustRender(t, withPatch(t, in, "", server+", {kind: KubeAuthenticationConfig, kubeAuthenticationConfig: {configuration: {anonymous: {enabled: false}}}}, "+
+	mustRender(t, withPatch(t, in, allowNoRule, server+", {kind: KubeAuthenticationConfig, kubeAuthenticationConfig: {configuration: {anonymous: {enabled: false}}}}, "+
 		"{kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: node, type: Node}}, {kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: rbac, type: RBAC}}]"))
 }
 
@@ -34,7 +37,7 @@ func TestNewTagNeedsANewDigest(t *testing.T) {
 	installing := func(tag, digit string) machineconfig.Input {
 		image := "registry.example.com:5000/talos:" + tag + "@sha256:" + strings.Repeat(digit, 64)
 
-		return withPatch(t, input(t, "v1.13", true), "", legacySpec("machine: {install: {image: '"+image+"'}}"))
+		return withPatch(t, input(t, "v1.13", asControlPlane), allowNoRule, legacySpec("machine: {install: {image: '"+image+"'}}"))
 	}
 
 	g := NewWithT(t)
@@ -47,15 +50,17 @@ func TestNewTagNeedsANewDigest(t *testing.T) {
 	g.Expect(mustRender(t, onNode(t, running, running)).Warnings).To(BeEmpty())
 }
 
+// The multipath-tools extension does not start without an ExtensionServiceConfig named multipathd, so the render warns
+// until a patch adds one. iscsi-tools needs none.
 func TestExtensionThatWaitsForItsConfigIsReported(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := input(t, "v1.13", false)
+	in := input(t, "v1.13", asWorker)
 	clusterConfig(&in).Spec.Talos.Schematic.Extensions = []string{"siderolabs/iscsi-tools", "siderolabs/multipath-tools"}
 
 	g.Expect(mustRender(t, in).Warnings).To(ConsistOf(And(HavePrefix("ExtensionServiceConfig/multipathd: is missing"), ofRule("extension-config"))))
 
-	configured := withPatch(t, in, "", "documents: [{kind: ExtensionServiceConfig, extensionServiceConfig: {name: multipathd, environment: [A=b]}}]")
+	configured := withPatch(t, in, allowNoRule, "documents: [{kind: ExtensionServiceConfig, extensionServiceConfig: {name: multipathd, environment: [A=b]}}]")
 	g.Expect(mustRender(t, configured).Warnings).To(BeEmpty())
 }

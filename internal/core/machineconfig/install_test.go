@@ -19,6 +19,10 @@ import (
 // vanilla is the Image Factory's schematic without any extension.
 const vanilla = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"
 
+// The installer image is built from the cluster's Talos settings, as registry/platform-installer/schematic:version. The
+// first Talos pool that selects the machine overrides the fields that it sets, and an image in the TalosConfig
+// overrides everything. pool takes a name and the value of the label to select. vanilla is the ID of the empty
+// schematic, and schematic("a") is a made-up ID.
 func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 	t.Parallel()
 
@@ -105,7 +109,7 @@ func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.13", false)
+			in := input(t, "v1.13", asWorker)
 			clusterConfig(&in).Spec.Talos = tc.talos
 			in.TalosConfig.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: tc.image}
 
@@ -114,13 +118,14 @@ func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 	}
 }
 
-// Talos does not allow kernel arguments together with the command line of a unified kernel image.
+// Talos does not allow extra kernel arguments together with the command line of a unified kernel image (UKI). The
+// render therefore sets grubUseUKICmdline to false, but only if the TalosConfig has such arguments.
 func TestKernelArgumentsDisableTheUKICommandLine(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range []string{"v1.12", "v1.13"} {
 		t.Run(contract, func(t *testing.T) {
-			in := input(t, contract, false)
+			in := input(t, contract, asWorker)
 			withInstall(&in)
 
 			plain := renderOf(t, in).legacy().MachineConfig.MachineInstall
@@ -140,7 +145,7 @@ func TestKernelArgumentsDisableTheUKICommandLine(t *testing.T) {
 func TestDiskSelectorReachesTheInstallDocument(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, version.Newest().String(), true)
+	in := input(t, version.Newest().String(), asControlPlane)
 	in.TalosConfig.Spec.Install = bootstrapv1.InstallSpec{DiskSelector: `disk.transport == "nvme"`, Image: "r.example/installer:v1"}
 
 	documents := documentsOf[*runtime.UnattendedInstallConfigV1Alpha1](renderOf(t, in))
@@ -151,7 +156,8 @@ func TestDiskSelectorReachesTheInstallDocument(t *testing.T) {
 	check.Equal(t, `disk.transport == "nvme"`, documents[0].ProvisioningSpec.DiskSelector.Match.String())
 }
 
-// Before config contract 1.14, Talos requires an install disk on the metal platform.
+// Before config contract 1.14, Talos requires an install disk on the metal platform. A TalosConfig without one is
+// therefore rejected for that platform, and for no other.
 func TestPlatformDeterminesWhetherAnInstallDiskIsRequired(t *testing.T) {
 	t.Parallel()
 
@@ -159,7 +165,7 @@ func TestPlatformDeterminesWhetherAnInstallDiskIsRequired(t *testing.T) {
 		"": false, bootstrapv1.PlatformCloud: false, bootstrapv1.PlatformContainer: false, bootstrapv1.PlatformMetal: true,
 	} {
 		t.Run(fmt.Sprint(platform), func(t *testing.T) {
-			in := input(t, "v1.13", false)
+			in := input(t, "v1.13", asWorker)
 			in.TalosConfig.Spec.Platform = platform
 
 			_, err := machineconfig.Render(in)
@@ -170,12 +176,14 @@ func TestPlatformDeterminesWhetherAnInstallDiskIsRequired(t *testing.T) {
 	}
 }
 
-// Ichor sets no hostname if Talos chooses it, and a patch's hostname takes precedence.
+// With the default hostname source, Automatic, Ichor sets no hostname. With the source MachineName, a patch's hostname
+// in either form takes precedence, and must be the only one in the config. hostname returns the name in the
+// HostnameConfig, or "0 documents" if there is none.
 func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testing.T) {
 	t.Parallel()
 
 	for _, source := range []bootstrapv1.HostnameSource{"", bootstrapv1.HostnameSourceAutomatic} {
-		in := input(t, "v1.14", false)
+		in := input(t, "v1.14", asWorker)
 		in.TalosConfig.Spec.Hostname.Source = source
 
 		check.EqualIn(t, "source "+string(source), "", hostname(renderOf(t, in), on{}))
@@ -186,7 +194,7 @@ func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testin
 		"legacy": "{kind: Config, config: {machine: {network: {hostname: mine}}}}",
 	} {
 		t.Run(layout, func(t *testing.T) {
-			in := input(t, "v1.13", false)
+			in := input(t, "v1.13", asWorker)
 			in.TalosConfig.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName
 			in.Patches = []*machineconfig.Patch{patch(t, "metadata: {name: p}\nspec: {layer: Machine, clusterName: c1, documents: ["+document+"]}")}
 
@@ -206,7 +214,9 @@ func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testin
 	}
 }
 
-// Talos truncates hostnames at the first dot, which must never give two machines the same Node.
+// Talos cuts a Node's name at the first dot or after 63 characters, which could give two machines the same Node. Such a
+// Machine name is rejected as a hostname, unless a patch sets another one or, for a dot, enables registerWithFQDN. want
+// is part of the error, or empty if there is none.
 func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 	t.Parallel()
 
@@ -231,7 +241,7 @@ func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, test.contract, false)
+			in := input(t, test.contract, asWorker)
 			in.TalosConfig.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName
 			in.Machine.Name = test.machine
 
@@ -257,7 +267,7 @@ func TestContainersMayMountHostDirectories(t *testing.T) {
 	for platform, refused := range map[bootstrapv1.Platform]bool{bootstrapv1.PlatformContainer: false, bootstrapv1.PlatformCloud: true} {
 		t.Run(fmt.Sprint(platform), func(t *testing.T) {
 			patch := talosPatch(t, "data", bootstrapv1.PatchLayerCluster, "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}")
-			in := input(t, "v1.13", false)
+			in := input(t, "v1.13", asWorker)
 			in.TalosConfig.Spec.Platform = platform
 			in.Patches = append(in.Patches, patch)
 

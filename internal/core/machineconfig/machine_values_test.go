@@ -57,7 +57,7 @@ func valuesPatch(t *testing.T, state bootstrapv1.EnabledState, documents string)
 func withValues(t *testing.T, documents string) machineconfig.Input {
 	t.Helper()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	in.Patches = []*machineconfig.Patch{valuesPatch(t, bootstrapv1.Enabled, documents)}
 
 	in.Machine.Values = values.OfMachine(map[string]string{bootstrapv1.ValueAnnotationPrefix + "link": "dummy7"})
@@ -76,6 +76,9 @@ func annotation(text string) string {
 	return fmt.Sprintf("  - {kind: KubeNodeConfig, kubeNodeConfig: {annotations: {example.com/note: %q}}}", text)
 }
 
+// A patch with placeholders such as $(host.name) must render the same config as one with the values written out.
+// everySource takes values from the host, the Machine and an address claim, and everySourceWritten is its literal twin.
+// Admission (Review), which has no values, must accept the patch too.
 func TestValuesRenderAsIfTheyWereWritten(t *testing.T) {
 	t.Parallel()
 
@@ -88,6 +91,9 @@ func TestValuesRenderAsIfTheyWereWritten(t *testing.T) {
 	g.Expect(warnings).To(BeEmpty())
 }
 
+// For each placeholder such as $(host.name), provenance names the object and field that supplied the value. The patch
+// everySource uses values of TalosHost h1, Machine w1 and IPAddressClaim w1-data. One address is listed twice because
+// it has two placeholders.
 func TestProvenanceNamesWhereEachPlaceholderWasFilledFrom(t *testing.T) {
 	t.Parallel()
 
@@ -117,6 +123,8 @@ func TestProvenanceNamesWhereEachPlaceholderWasFilledFrom(t *testing.T) {
 	))
 }
 
+// In a patch without spec.values: Enabled, a placeholder stays literal text, and the render warns about one that names
+// a real value. annotation builds a document that sets the node annotation example.com/note.
 func TestPlaceholdersStayTextUnlessThePatchEnablesValues(t *testing.T) {
 	t.Parallel()
 
@@ -145,6 +153,9 @@ func TestValueStaysOneString(t *testing.T) {
 	}
 }
 
+// If a placeholder's value is missing or unsafe, the render fails, and the error says which value and where to set it.
+// withValues is worker w1 on TalosHost h1, with the address claim "data" and a patch p of the given documents.
+// annotation puts its argument into a node annotation.
 func TestMissingOrUnusableValueBlocksWithItsName(t *testing.T) {
 	t.Parallel()
 
@@ -153,7 +164,7 @@ func TestMissingOrUnusableValueBlocksWithItsName(t *testing.T) {
 	set := func(value string) edit {
 		return func(in *machineconfig.Input) { in.Machine.Values["host.values.x"] = value }
 	}
-	offHost := func(in *machineconfig.Input) { in.Machine = input(t, "v1.14", false).Machine }
+	offHost := func(in *machineconfig.Input) { in.Machine = input(t, "v1.14", asWorker).Machine }
 	inPool := func(in *machineconfig.Input) { in.Machine.Kind = machineconfig.KindMachinePool }
 	noGateway := func(in *machineconfig.Input) {
 		in.TalosConfig.Annotations[bootstrapv1.AddressesAnnotation] = values.OfAddress("data", "10.1.0.7", 24, "").Encode()
@@ -169,15 +180,15 @@ func TestMissingOrUnusableValueBlocksWithItsName(t *testing.T) {
 		edit      edit
 		want      string
 	}{
-		"key of the host":       {annotation("$(host.values.y)"), set("a"), "/annotations/example.com~1note: the value host.values.y is missing: set spec.values.y of TalosHost h1"},
-		"annotation":            {annotation("$(machine.values.y)"), set("a"), "set metadata.annotations[values.ichor.maesh.dev/y] of Machine w1"},
-		"no host":               {annotation("$(host.address)"), offHost, "the value host.address is missing: the machine does not run on a TalosHost"},
-		"no claim":              {annotation("$(ipam.other.address)"), set("a"), `the value ipam.other.address is missing: add "other" to spec.addressClaims`},
-		"no gateway":            {annotation("$(ipam.data.gateway)"), noGateway, "the value ipam.data.gateway is missing: set it in the pool of IPAddressClaim w1-data"},
-		"MachinePool":           {annotation("$(machine.name)"), inPool, "the value machine.name is missing: the instances of a MachinePool share one config"},
-		"two lines":             {annotation("$(host.values.x)"), set("a\nb: c"), "the value host.values.x of TalosHost h1 must be one line"},
-		"structure in a file":   {file, set("b, c: d"), "the value host.values.x of TalosHost h1 could change the structure of this content"},
-		"not of the field type": {address, set("eth0"), "TalosConfigPatch p spec.documents[0]: LinkConfig"},
+		"key of the host":       {documents: annotation("$(host.values.y)"), edit: set("a"), want: "/annotations/example.com~1note: the value host.values.y is missing: set spec.values.y of TalosHost h1"},
+		"annotation":            {documents: annotation("$(machine.values.y)"), edit: set("a"), want: "set metadata.annotations[values.ichor.maesh.dev/y] of Machine w1"},
+		"no host":               {documents: annotation("$(host.address)"), edit: offHost, want: "the value host.address is missing: the machine does not run on a TalosHost"},
+		"no claim":              {documents: annotation("$(ipam.other.address)"), edit: set("a"), want: `the value ipam.other.address is missing: add "other" to spec.addressClaims`},
+		"no gateway":            {documents: annotation("$(ipam.data.gateway)"), edit: noGateway, want: "the value ipam.data.gateway is missing: set it in the pool of IPAddressClaim w1-data"},
+		"MachinePool":           {documents: annotation("$(machine.name)"), edit: inPool, want: "the value machine.name is missing: the instances of a MachinePool share one config"},
+		"two lines":             {documents: annotation("$(host.values.x)"), edit: set("a\nb: c"), want: "the value host.values.x of TalosHost h1 must be one line"},
+		"structure in a file":   {documents: file, edit: set("b, c: d"), want: "the value host.values.x of TalosHost h1 could change the structure of this content"},
+		"not of the field type": {documents: address, edit: set("eth0"), want: "TalosConfigPatch p spec.documents[0]: LinkConfig"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := withValues(t, tc.documents)
@@ -189,6 +200,9 @@ func TestMissingOrUnusableValueBlocksWithItsName(t *testing.T) {
 	}
 }
 
+// Admission does not know the values of a patch's placeholders. It still rejects what is wrong with any value: an
+// unknown placeholder, one in a key or a deletion, and unrelated errors such as an invalid label or a password in a
+// URL.
 func TestAdmissionRejectsWhatNoValueCanFix(t *testing.T) {
 	t.Parallel()
 
@@ -205,6 +219,8 @@ func TestAdmissionRejectsWhatNoValueCanFix(t *testing.T) {
 	}
 }
 
+// The patch uses only the host's value mac. A change of another value, disk, must not change the fingerprint of the
+// render inputs, but a change of mac must.
 func TestFingerprintCoversOnlyTheValuesInUse(t *testing.T) {
 	t.Parallel()
 

@@ -28,7 +28,7 @@ func withMounts(t *testing.T, talos, mounts string) machineconfig.Input {
 	release, err := version.ParseTalos(talos)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-	in := input(t, "v1.13", false)
+	in := input(t, "v1.13", asWorker)
 	in.Talos = release
 	in.Patches = append(in.Patches, talosPatch(t, "a", bootstrapv1.PatchLayerCluster,
 		document("UserVolumeConfig", "name: data, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}")+
@@ -48,19 +48,19 @@ func TestKubeletMountWarnsOnlyIfItIsHarmful(t *testing.T) {
 	)
 
 	for name, tc := range map[string]struct{ talos, mounts, want string }{
-		"volume at its own path":   {"v1.13.3", "/var/mnt/data/:/var/mnt/data", ""},
-		"two self-binds":           {"v1.13.3", "/var/mnt/data:/var/mnt/data /var/lib/longhorn:/var/lib/longhorn", ""},
-		"volume at another path":   {"v1.13.2", "/var/mnt/data:/var/lib/a", ""},
-		"all volumes, recursively": {"v1.13.3", "/var/mnt:/var/mnt:rbind,rshared", ""},
-		"within a slave mount":     {"v1.13.3", "/var/a:/var/a:bind,rslave /var/b:/var/a/b", ""},
+		"volume at its own path":   {talos: "v1.13.3", mounts: "/var/mnt/data/:/var/mnt/data", want: ""},
+		"two self-binds":           {talos: "v1.13.3", mounts: "/var/mnt/data:/var/mnt/data /var/lib/longhorn:/var/lib/longhorn", want: ""},
+		"volume at another path":   {talos: "v1.13.2", mounts: "/var/mnt/data:/var/lib/a", want: ""},
+		"all volumes, recursively": {talos: "v1.13.3", mounts: "/var/mnt:/var/mnt:rbind,rshared", want: ""},
+		"within a slave mount":     {talos: "v1.13.3", mounts: "/var/a:/var/a:bind,rslave /var/b:/var/a/b", want: ""},
 
-		"self-binds on an old Talos": {"v1.13.2", "/var/lib/longhorn:/var/lib/longhorn /var/mnt/data/:/var/mnt/data", "1: /var/mnt/data is within Talos' own mount"},
-		"repeated self-bind":         {"v1.13.3", "/var/mnt/data:/var/mnt/data /var/mnt/data:/var/mnt/data", accumulates + "/var/mnt/data"},
-		"volume over a directory":    {"v1.13.3", "/var/a:/var/b /var/mnt/data:/var/b", accumulates + "/var/a"},
-		"missing mount point":        {"v1.13.3", "/var/a:/var/mnt/a", "does not start unless /var/mnt/a exists"},
-		"all volumes, without rbind": {"v1.13.3", "/var/mnt:/var/mnt", hides},
-		"parent of a volume's mount": {"v1.13.3", "/var/mnt/data:/var/a/b /var/a:/var/a", hides},
-		"over a volume's slave":      {"v1.13.3", "/var/mnt/data:/var/a:bind,rslave /var/a:/var/a", hides},
+		"self-binds on an old Talos": {talos: "v1.13.2", mounts: "/var/lib/longhorn:/var/lib/longhorn /var/mnt/data/:/var/mnt/data", want: "1: /var/mnt/data is within Talos' own mount"},
+		"repeated self-bind":         {talos: "v1.13.3", mounts: "/var/mnt/data:/var/mnt/data /var/mnt/data:/var/mnt/data", want: accumulates + "/var/mnt/data"},
+		"volume over a directory":    {talos: "v1.13.3", mounts: "/var/a:/var/b /var/mnt/data:/var/b", want: accumulates + "/var/a"},
+		"missing mount point":        {talos: "v1.13.3", mounts: "/var/a:/var/mnt/a", want: "does not start unless /var/mnt/a exists"},
+		"all volumes, without rbind": {talos: "v1.13.3", mounts: "/var/mnt:/var/mnt", want: hides},
+		"parent of a volume's mount": {talos: "v1.13.3", mounts: "/var/mnt/data:/var/a/b /var/a:/var/a", want: hides},
+		"over a volume's slave":      {talos: "v1.13.3", mounts: "/var/mnt/data:/var/a:bind,rslave /var/a:/var/a", want: hides},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -11,6 +11,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
+// A probable typo in a flag, an etcd flag that the next Talos rejects, and Talos' own warnings do not fail the render,
+// but cause a warning. Some warning must contain want, and none may contain not. The machine runs Kubernetes 1.36.
 func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 	t.Parallel()
 
@@ -69,7 +71,8 @@ func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 	}
 }
 
-// A patch gets the same warnings at admission and at render time.
+// Anonymous API requests and duplicate keys in a manifest cause a warning that names the patch, document and field, and
+// for a manifest the line. Each case has a contract, a document, and the start of the warning, or "" for none.
 func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 	t.Parallel()
 
@@ -94,7 +97,7 @@ func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, tc.contract, true)
+			in := input(t, tc.contract, asControlPlane)
 			in.Patches = append(in.Patches, documentPatch(t, tc.document))
 
 			got := strings.Join(mustRender(t, in).Warnings, "\n")
@@ -149,7 +152,9 @@ func TestRemovedEtcdFlagsAreReported(t *testing.T) {
 	}
 }
 
-// Machines elect the holder of a virtual IP through etcd, which a worker does not run.
+// Machines elect the holder of a virtual IP through etcd, which a worker does not run. A cluster-wide patch with one
+// therefore causes a warning when a worker is rendered, but not a control-plane machine. Admission (Review) warns too.
+// bad is the message prefix that names the patch.
 func TestVirtualIPOnAWorkerIsReported(t *testing.T) {
 	t.Parallel()
 

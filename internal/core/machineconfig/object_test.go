@@ -19,7 +19,9 @@ import (
 const takenFromNowhere = "holds cluster secrets or bootstrap data and cannot be referenced: " +
 	"copy the value to a separate Secret and reference that"
 
-// Patches and registries must not reference a cluster's own Secrets, but may reference Secrets with similar names.
+// Patches and registries must not reference a cluster's own Secrets, which would leak its keys, but may reference
+// Secrets with similar names. Each case is a Secret that cluster c1 uses first for the WireGuard key of the patch
+// tunnel, then for a registry login. takenFromNowhere is the text of the rejection.
 func TestReferencesToClusterSecretsAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -61,7 +63,7 @@ func TestReferencesToClusterSecretsAreRejected(t *testing.T) {
 				ObjectMeta: tc.meta, Type: tc.sort, Data: map[string][]byte{"private": []byte(wireguardKey), "identityToken": []byte(wireguardKey)},
 			})
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			clusterConfig(&in).Spec.SecretsRef = tc.config.SecretsRef
 			in.Patches = append(in.Patches, patch(t, strings.ReplaceAll(tunnel, "name: wg,", "name: "+tc.name+",")))
 			in.References = machineconfig.NewReferences(map[machineconfig.ObjectKey]machineconfig.Object{{Kind: machineconfig.KindSecret, Name: tc.name}: object})

@@ -91,6 +91,10 @@ func apiServerFlags(flags string) string {
 
 func ofRule(rule string) types.GomegaMatcher { return HaveSuffix("[rule: " + rule + "]") }
 
+// A setting that causes an outage is rejected when it is new to a node, and only warns if the patch allows the rule or
+// the node already runs it. It blocks a new machine only if it breaks the install and no node runs the patch yet.
+// withPatch adds the spec as a patch named harm, and onNode takes the desired config, then the running one.
+// firewallSpec blocks all but the given TCP and UDP ports, and rulesSpec has one rule for each list of sources.
 func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 	t.Parallel()
 
@@ -98,35 +102,35 @@ func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 		contract, spec, rule, message string
 		worker, breaksInstall         bool
 	}{
-		"legacy sysctl":           {"v1.12", legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}"), "kubelet-sysctl", "vm.overcommit_memory is 1", true, true},
-		"sysctl document":         {"v1.14", "documents: [{kind: SysctlConfig, sysctlConfig: {params: {kernel/panic: '0'}}}]", "kubelet-sysctl", "kernel.panic is 10", false, true},
-		"etcd port":               {"v1.14", firewallSpec("2379, 6443, 10250, 50000-50001", "4789"), "firewall", "tcp port 2380", false, true},
-		"Talos API as UDP":        {"v1.13", firewallSpec("10240-10260", "4789, 50000"), "firewall", "tcp port 50000", true, true},
-		"legacy Flannel":          {"v1.12", firewallSpec(clusterPorts, "8472"), "firewall", "udp port 4789", false, true},
-		"Flannel on worker":       {"v1.14", firewallSpec(clusterPorts, "8472"), "firewall", "udp port 4789", true, true},
-		"rule without sources":    {"v1.14", rulesSpec("tcp", "50000", ""), "firewall", "tcp port 50000", false, true},
-		"range without sources":   {"v1.12", rulesSpec("udp", "4000-5000", ""), "firewall", "udp port 4789", true, true},
-		"rules without agreement": {"v1.13", rulesSpec("tcp", "6443", from("192.0.2.0/24"), from("2001:db8::/32")), "firewall", "tcp port 6443", false, true},
+		"legacy sysctl":           {contract: "v1.12", spec: legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}"), rule: "kubelet-sysctl", message: "vm.overcommit_memory is 1", worker: true, breaksInstall: true},
+		"sysctl document":         {contract: "v1.14", spec: "documents: [{kind: SysctlConfig, sysctlConfig: {params: {kernel/panic: '0'}}}]", rule: "kubelet-sysctl", message: "kernel.panic is 10", worker: false, breaksInstall: true},
+		"etcd port":               {contract: "v1.14", spec: firewallSpec("2379, 6443, 10250, 50000-50001", "4789"), rule: "firewall", message: "tcp port 2380", worker: false, breaksInstall: true},
+		"Talos API as UDP":        {contract: "v1.13", spec: firewallSpec("10240-10260", "4789, 50000"), rule: "firewall", message: "tcp port 50000", worker: true, breaksInstall: true},
+		"legacy Flannel":          {contract: "v1.12", spec: firewallSpec(clusterPorts, "8472"), rule: "firewall", message: "udp port 4789", worker: false, breaksInstall: true},
+		"Flannel on worker":       {contract: "v1.14", spec: firewallSpec(clusterPorts, "8472"), rule: "firewall", message: "udp port 4789", worker: true, breaksInstall: true},
+		"rule without sources":    {contract: "v1.14", spec: rulesSpec("tcp", "50000", ""), rule: "firewall", message: "tcp port 50000", worker: false, breaksInstall: true},
+		"range without sources":   {contract: "v1.12", spec: rulesSpec("udp", "4000-5000", ""), rule: "firewall", message: "udp port 4789", worker: true, breaksInstall: true},
+		"rules without agreement": {contract: "v1.13", spec: rulesSpec("tcp", "6443", from("192.0.2.0/24"), from("2001:db8::/32")), rule: "firewall", message: "tcp port 6443", worker: false, breaksInstall: true},
 		"all sources excepted": {
-			"v1.14", rulesSpec("tcp", "10250", ", ingress: [{subnet: 192.0.2.0/24, except: 192.0.2.0/24}]"), "firewall", "tcp port 10250", true, true,
+			contract: "v1.14", spec: rulesSpec("tcp", "10250", ", ingress: [{subnet: 192.0.2.0/24, except: 192.0.2.0/24}]"), rule: "firewall", message: "tcp port 10250", worker: true, breaksInstall: true,
 		},
 
-		"legacy API port":   {"v1.13", legacySpec("cluster: {controlPlane: {localAPIServerPort: 7443}}"), "endpoint-port", "use port 6443", false, true},
-		"API port":          {"v1.14", "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}]", "endpoint-port", "use port 6443", false, true},
-		"virtual IP":        {"v1.14", vipDeletion, "endpoint-vip", "192.0.2.10", false, false},
-		"issuer flag":       {"v1.12", apiServerFlags("service-account-issuer: ['https://oidc.example.com']"), "token-issuer", "their issuer", false, false},
-		"audience flag":     {"v1.13", apiServerFlags("api-audiences: ['a,b']"), "token-issuer", "their audience", false, false},
-		"issuer":            {"v1.14", "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {service-account-issuer: ['https://a']}}}]", "token-issuer", "their issuer", false, false},
-		"legacy KubePrism":  {"v1.13", legacySpec("machine: {features: {kubePrism: {enabled: false}}}"), "kubeprism", "Flannel, kube-proxy", false, false},
-		"KubePrism deleted": {"v1.14", "deletions: [{kind: KubePrismConfig}]", "kubeprism", "Flannel, kube-proxy", true, false},
-		"KubePrism moved":   {"v1.14", "documents: [{kind: KubePrismConfig, kubePrismConfig: {port: 7446}}]", "kubeprism", "port 7445", false, false},
+		"legacy API port":   {contract: "v1.13", spec: legacySpec("cluster: {controlPlane: {localAPIServerPort: 7443}}"), rule: "endpoint-port", message: "use port 6443", worker: false, breaksInstall: true},
+		"API port":          {contract: "v1.14", spec: "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}]", rule: "endpoint-port", message: "use port 6443", worker: false, breaksInstall: true},
+		"virtual IP":        {contract: "v1.14", spec: vipDeletion, rule: "endpoint-vip", message: "192.0.2.10", worker: false, breaksInstall: false},
+		"issuer flag":       {contract: "v1.12", spec: apiServerFlags("service-account-issuer: ['https://oidc.example.com']"), rule: "token-issuer", message: "their issuer", worker: false, breaksInstall: false},
+		"audience flag":     {contract: "v1.13", spec: apiServerFlags("api-audiences: ['a,b']"), rule: "token-issuer", message: "their audience", worker: false, breaksInstall: false},
+		"issuer":            {contract: "v1.14", spec: "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {service-account-issuer: ['https://a']}}}]", rule: "token-issuer", message: "their issuer", worker: false, breaksInstall: false},
+		"legacy KubePrism":  {contract: "v1.13", spec: legacySpec("machine: {features: {kubePrism: {enabled: false}}}"), rule: "kubeprism", message: "Flannel, kube-proxy", worker: false, breaksInstall: false},
+		"KubePrism deleted": {contract: "v1.14", spec: "deletions: [{kind: KubePrismConfig}]", rule: "kubeprism", message: "Flannel, kube-proxy", worker: true, breaksInstall: false},
+		"KubePrism moved":   {contract: "v1.14", spec: "documents: [{kind: KubePrismConfig, kubePrismConfig: {port: 7446}}]", rule: "kubeprism", message: "port 7445", worker: false, breaksInstall: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			g := NewWithT(t)
 			good := vipCluster(t, tc.contract, !tc.worker)
-			harmful := withPatch(t, good, "", tc.spec)
+			harmful := withPatch(t, good, allowNoRule, tc.spec)
 			rejected := MatchError(And(ContainSubstring("TalosConfigPatch harm"), ContainSubstring(tc.message), ofRule(tc.rule)))
 
 			g.Expect(machineconfig.Render(onNode(t, harmful, good))).Error().To(rejected, "new on a node")
@@ -154,6 +158,9 @@ func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 	}
 }
 
+// Each patch touches a setting that an outage rule watches, but in a harmless way. Adding it to a running control-plane
+// node must trigger no rule. firewallSpec blocks all but the given TCP and UDP ports, and rulesSpec has one rule for
+// each list of sources.
 func TestChangesThatCauseNoOutageAreAccepted(t *testing.T) {
 	t.Parallel()
 
@@ -166,8 +173,8 @@ func TestChangesThatCauseNoOutageAreAccepted(t *testing.T) {
 			defaultIssuer + "']}}}]",
 	} {
 		t.Run(name, func(t *testing.T) {
-			good := vipCluster(t, "v1.14", true)
-			NewWithT(t).Expect(renderWarnings(t, onNode(t, withPatch(t, good, "", spec), good))).NotTo(ContainSubstring("[rule:"), name)
+			good := vipCluster(t, "v1.14", asControlPlane)
+			NewWithT(t).Expect(renderWarnings(t, onNode(t, withPatch(t, good, allowNoRule, spec), good))).NotTo(ContainSubstring("[rule:"), name)
 		})
 	}
 }
@@ -178,7 +185,7 @@ func TestOldServiceAccountIssuerCanBeRemovedOnceItNoLongerSigns(t *testing.T) {
 	t.Parallel()
 
 	issuers := func(list string) machineconfig.Input {
-		return withPatch(t, vipCluster(t, "v1.14", true), "", "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {service-account-issuer: ["+list+"]}}}]")
+		return withPatch(t, vipCluster(t, "v1.14", asControlPlane), allowNoRule, "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {service-account-issuer: ["+list+"]}}}]")
 	}
 
 	g := NewWithT(t)
@@ -194,7 +201,7 @@ func TestAtLeastOneControlPlaneMachineMustKeepTheEndpointVIP(t *testing.T) {
 	for _, spec := range []string{vipDocument, legacySpec("machine: {network: {interfaces: [{interface: eth0, dhcp: true, vip: {ip: 192.0.2.10}}]}}")} {
 		t.Run(spec, func(t *testing.T) {
 			g := NewWithT(t)
-			before := vipCluster(t, "v1.13", true)
+			before := vipCluster(t, "v1.13", asControlPlane)
 			before.Patches = []*machineconfig.Patch{controlPlanePatch(t, "vip", spec)}
 
 			after := onNode(t, before, before)
@@ -211,17 +218,20 @@ func TestAtLeastOneControlPlaneMachineMustKeepTheEndpointVIP(t *testing.T) {
 	}
 }
 
+// Without the virtual IP's patch and with port 443, the endpoint is a load balancer that Ichor cannot see. Moving the
+// API server to another port on a running node is then only a warning, because the user may reconfigure the load
+// balancer.
 func TestChangingTheAPIServerPortBehindAnExternalEndpointOnlyWarns(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	before := vipCluster(t, "v1.13", true)
+	before := vipCluster(t, "v1.13", asControlPlane)
 	before.Patches = nil
 	before.Proposed = true
 	before.Cluster.Spec.ControlPlaneEndpoint.Port = 443
 	g.Expect(renderWarnings(t, before)).To(BeEmpty())
 
-	after := withPatch(t, before, "", legacySpec("cluster: {controlPlane: {localAPIServerPort: 7443}}"))
+	after := withPatch(t, before, allowNoRule, legacySpec("cluster: {controlPlane: {localAPIServerPort: 7443}}"))
 	g.Expect(renderWarnings(t, onNode(t, after, before))).To(ofRule("endpoint-port"))
 }
 
@@ -231,32 +241,34 @@ func TestWorkerValidationUsesTheControlPlanesCNI(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := vipCluster(t, "v1.14", false)
+	in := vipCluster(t, "v1.14", asWorker)
 	in.Proposed = true
 	in.Patches = append(in.Patches, controlPlanePatch(t, "cilium",
 		"deletions: [{kind: KubeFlannelCNIConfig}], documents: [{kind: KubeProxyConfig, kubeProxyConfig: {enabled: false}}]"))
 
-	g.Expect(renderWarnings(t, withPatch(t, in, "", firewallSpec(clusterPorts, "8472")))).To(BeEmpty())
-	g.Expect(renderWarnings(t, withPatch(t, in, "", firewallSpec(clusterPorts, "53")))).To(ContainSubstring("udp 8472 for Cilium"))
-	g.Expect(renderWarnings(t, withPatch(t, in, "", "deletions: [{kind: KubePrismConfig}]"))).To(ofRule("kubeprism"))
+	g.Expect(renderWarnings(t, withPatch(t, in, allowNoRule, firewallSpec(clusterPorts, "8472")))).To(BeEmpty())
+	g.Expect(renderWarnings(t, withPatch(t, in, allowNoRule, firewallSpec(clusterPorts, "53")))).To(ContainSubstring("udp 8472 for Cilium"))
+	g.Expect(renderWarnings(t, withPatch(t, in, allowNoRule, "deletions: [{kind: KubePrismConfig}]"))).To(ofRule("kubeprism"))
 }
 
+// Port 0 turns KubePrism off. That is fine for a new cluster, but is rejected for a node that runs with the default
+// port, because its pods still reach the API server through it.
 func TestKubePrismPortCanOnlyBeChosenForANewCluster(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := vipCluster(t, "v1.14", true)
+	in := vipCluster(t, "v1.14", asControlPlane)
 	clusterConfig(&in).Spec.Network.KubePrismPort = new(int32(0))
 	in.Proposed = true
 
 	g.Expect(renderWarnings(t, in)).To(BeEmpty())
-	g.Expect(machineconfig.Render(onNode(t, in, vipCluster(t, "v1.14", true)))).Error().To(MatchError(ofRule("kubeprism")))
+	g.Expect(machineconfig.Render(onNode(t, in, vipCluster(t, "v1.14", asControlPlane)))).Error().To(MatchError(ofRule("kubeprism")))
 }
 
 func TestContractThatPredatesKubePrismGetsNoKubePrismWarning(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.5", true)
+	in := input(t, "v1.5", asControlPlane)
 	in.Proposed = true
 
 	NewWithT(t).Expect(renderWarnings(t, in)).NotTo(ContainSubstring("KubePrism"))
@@ -268,24 +280,26 @@ func TestFirewallMayClosePortsThatOnlyTheNodeItselfUses(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	in := input(t, "v1.14", true)
+	in := input(t, "v1.14", asControlPlane)
 	in.FirstInstall = true
 	in.Cluster.Status.ControlPlane = &clusterv1.ClusterControlPlaneStatus{DesiredReplicas: new(int32(1))}
 
-	onlyAPIs := withPatch(t, in, "", firewallSpec("6443, 50000", "53"))
+	onlyAPIs := withPatch(t, in, allowNoRule, firewallSpec("6443, 50000", "53"))
 	g.Expect(renderWarnings(t, onlyAPIs)).To(ContainSubstring("tcp port 2380"))
 
 	in.Cluster.Status.Workers = &clusterv1.WorkersStatus{DesiredReplicas: new(int32(1))}
 	g.Expect(machineconfig.Render(onlyAPIs)).Error().To(MatchError(And(ContainSubstring("trustd"), Not(ContainSubstring("etcd")))))
 }
 
+// The patch firewall blocks all but the needed ports. The patch harm then deletes its rule for Flannel's UDP port 4789.
+// The error must blame that deletion, not the firewall.
 func TestFirewallErrorNamesThePatchThatClosesThePort(t *testing.T) {
 	t.Parallel()
 
-	in := vipCluster(t, "v1.14", true)
+	in := vipCluster(t, "v1.14", asControlPlane)
 	in.Proposed = true
 	in.Patches = append(in.Patches, controlPlanePatch(t, "firewall", firewallSpec(clusterPorts, "4789")))
 
-	NewWithT(t).Expect(machineconfig.Render(withPatch(t, in, "", "deletions: [{kind: NetworkRuleConfig, name: udp}]"))).Error().
+	NewWithT(t).Expect(machineconfig.Render(withPatch(t, in, allowNoRule, "deletions: [{kind: NetworkRuleConfig, name: udp}]"))).Error().
 		To(MatchError(HavePrefix("Machine layer: TalosConfigPatch harm spec.deletions[0]")))
 }

@@ -10,16 +10,18 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A Machine keeps the Talos config contract of its first render. A MachinePool uses the requested contract for its new instances.
+// A Machine keeps the config contract of its first render (status), even if its TalosConfig requests another (spec). A
+// MachinePool switches to the requested contract for its new instances. With neither, the cluster's contract v1.12
+// applies.
 func TestConfigContractIsPinnedForMachinesButNotMachinePools(t *testing.T) {
 	tests := map[string]struct {
 		kind, spec, status, want string
 	}{
 		"a Machine":                       {"Machine", "", "v1.13", "v1.13"},
-		"a Machine that asks for another": {"Machine", "v1.14", "v1.13", "v1.13"},
+		"a Machine that asks for another": {kind: "Machine", spec: "v1.14", status: "v1.13", want: "v1.13"},
 		"a pool":                          {"MachinePool", "", "v1.13", "v1.13"},
-		"a pool that asks for another":    {"MachinePool", "v1.14", "v1.13", "v1.14"},
-		"a pool that goes back":           {"MachinePool", "v1.13", "v1.14", "v1.13"},
+		"a pool that asks for another":    {kind: "MachinePool", spec: "v1.14", status: "v1.13", want: "v1.14"},
+		"a pool that goes back":           {kind: "MachinePool", spec: "v1.13", status: "v1.14", want: "v1.13"},
 		"a new pool":                      {"MachinePool", "", "", "v1.12"},
 	}
 

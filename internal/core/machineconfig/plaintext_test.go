@@ -28,7 +28,9 @@ func legacyFile(content string) string {
 	return fmt.Sprintf("{kind: Config, config: {machine: {files: [{path: /var/x, op: create, permissions: 420, content: %q}]}}}", content)
 }
 
-// The error for a secret in a plain field names the document and field, but does not quote the secret.
+// Anyone who can read a patch would see a secret in it, so a patch with a Secret manifest, a login or a token in a
+// plain field is rejected. References such as $TOKEN are accepted. The error names the document and field, but does not
+// quote the secret (plainValue).
 func TestSecretsInPlainFieldsAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -157,7 +159,7 @@ func TestSecretsInPlainFieldsAreRejected(t *testing.T) {
 func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	withRegistries(t, &in)
 
 	mustRender(t, in) // without the patch
@@ -171,11 +173,12 @@ func TestSecretsInPlainFieldsFailTheRender(t *testing.T) {
 	check.Equal(t, want, fmt.Sprint(err))
 }
 
-// The warning names the environment variable, but not its value.
+// An environment variable whose name suggests a secret causes a warning that names the variable, but not its value.
+// Similar names, such as KEYBOARD and TOKENS, cause none.
 func TestVariablesWithSecretNamesCauseAWarning(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.13", false)
+	in := input(t, "v1.13", asWorker)
 	in.Patches = append(in.Patches, documentPatch(t,
 		"{kind: Config, config: {machine: {env: {API_TOKEN: "+plainValue+", KEYBOARD: de, TOKENS: a, http_proxy: 'http://p:1'}}}}"))
 

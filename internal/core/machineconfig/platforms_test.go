@@ -38,7 +38,7 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 			t.Parallel()
 
 			g := NewWithT(t)
-			in := input(t, tc.contract, false)
+			in := input(t, tc.contract, asWorker)
 			if tc.running {
 				in = onNode(t, in, in)
 			}
@@ -57,6 +57,9 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 	}
 }
 
+// The render warns if the installer is for another platform than the infrastructure provider's, names an unknown
+// platform, or installs a Talos too old for the config contract, here v1.13. A case without a warning must render
+// silently.
 func TestInstallerMustSuitTheProviderAndTheContract(t *testing.T) {
 	t.Parallel()
 
@@ -75,7 +78,7 @@ func TestInstallerMustSuitTheProviderAndTheContract(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.13", false)
+			in := input(t, "v1.13", asWorker)
 			in.Cluster.Spec.InfrastructureRef.Kind = tc.provider
 			in.TalosConfig.Spec.Install = bootstrapv1.InstallSpec{Disk: "/dev/sda", Image: tc.image}
 			clusterConfig(&in).Spec.Talos = bootstrapv1.TalosSpec{Version: "v1.13.9", Installer: bootstrapv1.InstallerSpec{Platform: tc.platform}}

@@ -18,7 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// The test has its own copy of the list of protected settings, so that it notices a row missing from the renderer's.
+// No patch may change the cluster's secrets or identity. Each field and kind that the API withholds from patches must
+// be rejected by rules.Protected with the right explanation. The test has its own copy of the list, so that it notices
+// a missing row.
 func TestProtectedSettingsMatchTheExpectedList(t *testing.T) {
 	t.Parallel()
 
@@ -90,7 +92,8 @@ func TestEveryTalosKindIsEitherPatchableOrProtected(t *testing.T) {
 	}
 }
 
-// Talos' redaction determines which fields of an unpatched config are secret.
+// Every secret of an unpatched config must be protected from patches, for each contract and role. A value counts as
+// secret if Talos' own redaction changes it.
 func TestSecretsInTheBaseConfigCannotBePatched(t *testing.T) {
 	t.Parallel()
 

@@ -63,7 +63,7 @@ func layered(t *testing.T, in *machineconfig.Input) {
 func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	layered(t, &in)
 
 	config := mustRender(t, in)
@@ -97,6 +97,8 @@ func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 	check.Equal(t, wantIneffective, config.Provenance.Ineffective)
 }
 
+// Provenance traces a value that no patch sets to the Machine, the Cluster, the secrets bundle or Talos' defaults. For
+// each contract, the cases map a document and a pointer to the expected source.
 func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 	t.Parallel()
 
@@ -123,7 +125,7 @@ func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 
 	for contract, leaves := range cases {
 		t.Run(contract, func(t *testing.T) {
-			in := input(t, contract, true)
+			in := input(t, contract, asControlPlane)
 			in.Provenance = true
 
 			config := mustRender(t, in)
@@ -140,7 +142,7 @@ func TestEveryConfigValueHasARecordedSource(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range version.Supported() {
-		in := input(t, contract.String(), true)
+		in := input(t, contract.String(), asControlPlane)
 		withInstall(&in)
 		withRegistries(t, &in)
 		withStorage(&in)

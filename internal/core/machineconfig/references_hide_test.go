@@ -42,11 +42,11 @@ func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 		want   string
 		faults int
 	}{
-		"one error":            {fault, "D: /f: ******** of admin is true and public", 1},
-		"two errors":           {errors.Join(fault, errors.New("no hunter2")), "D: /f: ******** of admin is true and public\nno ********", 1},
-		"lists in a list":      {errors.Join(errors.New("a"), errors.Join(fault, fault)), "a\nD: /f: ******** of admin is true and public\nD: /f: ******** of admin is true and public", 2},
-		"wrapped":              {fmt.Errorf("render hunter2: %w", fault), "render ********: D: /f: ******** of admin is true and public", 1},
-		"nothing of the value": {errors.New("admin"), "admin", 0},
+		"one error":            {err: fault, want: "D: /f: ******** of admin is true and public", faults: 1},
+		"two errors":           {err: errors.Join(fault, errors.New("no hunter2")), want: "D: /f: ******** of admin is true and public\nno ********", faults: 1},
+		"lists in a list":      {err: errors.Join(errors.New("a"), errors.Join(fault, fault)), want: "a\nD: /f: ******** of admin is true and public\nD: /f: ******** of admin is true and public", faults: 2},
+		"wrapped":              {err: fmt.Errorf("render hunter2: %w", fault), want: "render ********: D: /f: ******** of admin is true and public", faults: 1},
+		"nothing of the value": {err: errors.New("admin"), want: "admin", faults: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

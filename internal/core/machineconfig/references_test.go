@@ -39,7 +39,7 @@ func objectOf(kind, name, key, value string) map[machineconfig.ObjectKey]machine
 func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	in.Patches = append(in.Patches, patch(t, tunnel), patch(t, strings.NewReplacer("tunnel", "other", "c1", "c2", "wg", "elsewhere").Replace(tunnel)))
 
 	want := []machineconfig.ObjectKey{{Kind: machineconfig.KindSecret, Name: "wg"}}
@@ -93,7 +93,7 @@ func TestMissingReferencesAreReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			in.Patches = append(in.Patches, patch(t, tunnel))
 			in.References = machineconfig.NewReferences(tc.objects)
 
@@ -104,7 +104,8 @@ func TestMissingReferencesAreReported(t *testing.T) {
 	}
 }
 
-// Talos rejects the value from the Secret, and the error must not reveal it.
+// The patch tunnel takes its WireGuard key from Secret wg. Talos rejects each of these values as a key. The error must
+// name the document, but reveal no line of the value.
 func TestErrorsHideReferencedValues(t *testing.T) {
 	t.Parallel()
 
@@ -116,7 +117,7 @@ func TestErrorsHideReferencedValues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			in.Patches = append(in.Patches, patch(t, tunnel))
 			in.References = machineconfig.NewReferences(secretOf("wg", "private", value))
 
@@ -142,12 +143,12 @@ func TestErrorsHideReferencedValues(t *testing.T) {
 func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 
-	left, paths := patch(t, tunnel).Without(machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "wg"})
+	remaining, paths := patch(t, tunnel).Without(machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: "wg"})
 	check.Equal(t, []string{"spec.documents[1]"}, paths)
 
-	in.Patches = append(in.Patches, left)
+	in.Patches = append(in.Patches, remaining)
 
 	config := mustRender(t, in)
 
@@ -217,7 +218,7 @@ func TestContentFromSecretsIsRenderedButMaskedInOtherOutput(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", true)
+			in := input(t, "v1.14", asControlPlane)
 			in.Provenance = true
 			in.Patches = append(in.Patches, patch(t, head+tc.document+"]}"))
 			in.References = machineconfig.NewReferences(objectOf(tc.kind, "o", "k", tc.value))

@@ -62,7 +62,9 @@ const (
 	withCA    = "tls: {caSecretRef: {name: ca}}"
 )
 
-// The machine is a worker, whose only system image is the kubelet on ghcr.io.
+// An entry of spec.registries that Talos would not use as intended is reported. It is an error if the node could not
+// pull a system image, and a warning otherwise. The machine is a worker, whose only system image is the kubelet on
+// ghcr.io. mirror takes the host, the mirror's URL and further fields. A case without want must render silently.
 func TestRegistriesAreCheckedAsTalosUsesThem(t *testing.T) {
 	t.Parallel()
 
@@ -88,43 +90,45 @@ func TestRegistriesAreCheckedAsTalosUsesThem(t *testing.T) {
 		"mirror on both Hub names":   {list: mirror("docker.io", "https://m.example", "") + mirror("registry-1.docker.io", "https://m.example", "")},
 
 		"HTTP and TLS for the kubelet": {
-			mirror("ghcr.io", "http://m.example", "") + "{host: m.example, " + withCA + "}", verdict{err: "spec.registries[m.example]: RegistryMirrorConfig/ghcr.io: /endpoints/0/url: uses HTTP"},
+			list: mirror("ghcr.io", "http://m.example", "") + "{host: m.example, " + withCA + "}", want: verdict{err: "spec.registries[m.example]: RegistryMirrorConfig/ghcr.io: /endpoints/0/url: uses HTTP"},
 		},
 		"HTTP and empty TLS for all": {
-			mirror("*", "http://m.example:5000", "") + "{host: 'm.example:5000', tls: {insecureSkipVerify: false}}", verdict{err: "use https://"},
+			list: mirror("*", "http://m.example:5000", "") + "{host: 'm.example:5000', tls: {insecureSkipVerify: false}}", want: verdict{err: "use https://"},
 		},
-		"HTTP and TLS for pods":                 {mirror("quay.io", "http://m.example", "") + "{host: m.example, " + withCA + "}", verdict{warning: "no image of quay.io"}},
-		"no endpoint for the kubelet":           {"{host: '*', skipFallback: true}", verdict{err: "leaves Talos no endpoint"}},
-		"no endpoint for pods":                  {"{host: quay.io, skipFallback: true}", verdict{warning: "leaves Talos no endpoint"}},
+		"HTTP and TLS for pods":                 {list: mirror("quay.io", "http://m.example", "") + "{host: m.example, " + withCA + "}", want: verdict{warning: "no image of quay.io"}},
+		"no endpoint for the kubelet":           {list: "{host: '*', skipFallback: true}", want: verdict{err: "leaves Talos no endpoint"}},
+		"no endpoint for pods":                  {list: "{host: quay.io, skipFallback: true}", want: verdict{warning: "leaves Talos no endpoint"}},
 		"second /v2":                            {mirror("docker.io", "https://m.example/v2/hub", ""), verdict{warning: "set overridePath: true"}},
-		"overridden path without /v2":           {"{host: docker.io, endpoints: [{url: 'https://m.example/hub', overridePath: true}]}", verdict{warning: "its path lacks /v2"}},
+		"overridden path without /v2":           {list: "{host: docker.io, endpoints: [{url: 'https://m.example/hub', overridePath: true}]}", want: verdict{warning: "its path lacks /v2"}},
 		"TLS for every host":                    {"{host: '*', " + withCA + "}", verdict{warning: "gives containerd no mirrors"}},
-		"TLS on the wildcard mirror":            {mirror("*", "https://m.example", withCA), verdict{warning: "those of a wildcard are ignored"}},
-		"login for every host":                  {"{host: '*', " + withLogin + "}", verdict{warning: "never sent"}},
-		"login for docker.io":                   {"{host: docker.io, " + withLogin + "}", verdict{warning: "move them to host registry-1.docker.io"}},
+		"TLS on the wildcard mirror":            {list: mirror("*", "https://m.example", withCA), want: verdict{warning: "those of a wildcard are ignored"}},
+		"login for every host":                  {list: "{host: '*', " + withLogin + "}", want: verdict{warning: "never sent"}},
+		"login for docker.io":                   {list: "{host: docker.io, " + withLogin + "}", want: verdict{warning: "move them to host registry-1.docker.io"}},
 		"TLS for docker.io":                     {"{host: docker.io, " + withCA + "}", verdict{warning: "also on registry-1.docker.io"}},
-		"TLS for Hub's endpoint":                {"{host: registry-1.docker.io, " + withCA + "}", verdict{warning: "whose last endpoint is https://registry-1.docker.io"}},
-		"TLS for Hub's index":                   {"{host: index.docker.io, " + withCA + "}", verdict{warning: "also on registry-1.docker.io"}},
-		"login for Hub's index":                 {"{host: index.docker.io, " + withLogin + "}", verdict{warning: "no node contacts index.docker.io"}},
-		"mirror for Hub's endpoint":             {mirror("registry-1.docker.io", "https://m.example", ""), verdict{warning: "move it to host docker.io"}},
-		"mirror for Hub's index":                {mirror("index.docker.io", "https://m.example", ""), verdict{warning: "move it to host docker.io"}},
-		"login on the mirrored host":            {mirror("ghcr.io", "https://m.example", withLogin), verdict{warning: "settings of ghcr.io: move them to host m.example"}},
+		"TLS for Hub's endpoint":                {list: "{host: registry-1.docker.io, " + withCA + "}", want: verdict{warning: "whose last endpoint is https://registry-1.docker.io"}},
+		"TLS for Hub's index":                   {list: "{host: index.docker.io, " + withCA + "}", want: verdict{warning: "also on registry-1.docker.io"}},
+		"login for Hub's index":                 {list: "{host: index.docker.io, " + withLogin + "}", want: verdict{warning: "no node contacts index.docker.io"}},
+		"mirror for Hub's endpoint":             {list: mirror("registry-1.docker.io", "https://m.example", ""), want: verdict{warning: "move it to host docker.io"}},
+		"mirror for Hub's index":                {list: mirror("index.docker.io", "https://m.example", ""), want: verdict{warning: "move it to host docker.io"}},
+		"login on the mirrored host":            {list: mirror("ghcr.io", "https://m.example", withLogin), want: verdict{warning: "settings of ghcr.io: move them to host m.example"}},
 		"CA on another port":                    {mirror("ghcr.io", "https://m.example:5000", "") + "{host: m.example, " + withCA + "}", verdict{warning: "to host m.example:5000"}},
-		"CA for the fallback":                   {mirror("r.example", "https://m.example", withCA) + "{host: m.example}", verdict{warning: "add https://r.example as its last endpoint"}},
-		"CA beside a wildcard without fallback": {mirror("*", "https://m.example", "skipFallback: true") + "{host: r.example, " + withCA + "}", verdict{warning: "pods pull from r.example itself"}},
-		"auth that is not encoded":              {"{host: r.example, authSecretRef: {name: garbled}}", verdict{warning: "is not the base64 encoding"}},
+		"CA for the fallback":                   {list: mirror("r.example", "https://m.example", withCA) + "{host: m.example}", want: verdict{warning: "add https://r.example as its last endpoint"}},
+		"CA beside a wildcard without fallback": {list: mirror("*", "https://m.example", "skipFallback: true") + "{host: r.example, " + withCA + "}", want: verdict{warning: "pods pull from r.example itself"}},
+		"auth that is not encoded":              {list: "{host: r.example, authSecretRef: {name: garbled}}", want: verdict{warning: "is not the base64 encoding"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			withRegistryList(t, &in, tc.list)
 			checkVerdict(t, in, "registry-pull", tc.want)
 		})
 	}
 }
 
-// The machine is of the control plane, and spec.registries has an HTTP mirror for registry.k8s.io, from which it pulls etcd.
+// Registry settings in a patch (named harm) are checked together with spec.registries, which here has the HTTP mirror
+// m.example for registry.k8s.io. A setting is an error if this control-plane machine could not pull etcd or the kubelet
+// (from ghcr.io), and a warning otherwise. A case without want must render silently.
 func TestRegistriesInPatchesAreCheckedTogetherWithTheClusters(t *testing.T) {
 	t.Parallel()
 
@@ -138,35 +142,37 @@ func TestRegistriesInPatchesAreCheckedTogetherWithTheClusters(t *testing.T) {
 		"only the image cache": {
 			contract: "v1.13", spec: legacySpec("machine: {features: {imageCache: {localEnabled: true}}, registries: {mirrors: {'*': {skipFallback: true}}}}"),
 		},
-		"legacy TLS for the mirror": {"v1.13", legacy("config: {m.example: {tls: {insecureSkipVerify: true}}}"), verdict{err: "TalosConfigPatch harm"}},
+		"legacy TLS for the mirror": {contract: "v1.13", spec: legacy("config: {m.example: {tls: {insecureSkipVerify: true}}}"), want: verdict{err: "TalosConfigPatch harm"}},
 		"TLS document for the mirror": {
-			"v1.14", "documents: [{kind: RegistryTLSConfig, registryTLSConfig: {name: m.example, insecureSkipVerify: true}}]", verdict{err: "TalosConfigPatch harm"},
+			contract: "v1.14", spec: "documents: [{kind: RegistryTLSConfig, registryTLSConfig: {name: m.example, insecureSkipVerify: true}}]", want: verdict{err: "TalosConfigPatch harm"},
 		},
 		"legacy path": {
-			"v1.12", legacy("mirrors: {docker.io: {endpoints: ['https://c.example/v2/hub']}}"), verdict{warning: "/machine/registries/mirrors/docker.io/endpoints/0: has /v2"},
+			contract: "v1.12", spec: legacy("mirrors: {docker.io: {endpoints: ['https://c.example/v2/hub']}}"), want: verdict{warning: "/machine/registries/mirrors/docker.io/endpoints/0: has /v2"},
 		},
-		"legacy TLS for every host": {"v1.13", legacy("config: {'*': {tls: {insecureSkipVerify: true}}}"), verdict{warning: "/machine/registries/config/*/tls: Talos rejects"}},
-		"legacy CA that is not PEM": {"v1.13", legacy("config: {r.example: {tls: {ca: " + encoded("text") + "}}}"), verdict{warning: "/tls/ca: has no PEM certificate"}},
+		"legacy TLS for every host": {contract: "v1.13", spec: legacy("config: {'*': {tls: {insecureSkipVerify: true}}}"), want: verdict{warning: "/machine/registries/config/*/tls: Talos rejects"}},
+		"legacy CA that is not PEM": {contract: "v1.13", spec: legacy("config: {r.example: {tls: {ca: " + encoded("text") + "}}}"), want: verdict{warning: "/tls/ca: has no PEM certificate"}},
 		"legacy certificate without a key": {
-			"v1.13", legacy("config: {ghcr.io: {tls: {clientIdentity: {crt: " + encoded("text") + "}}}}"), verdict{err: "is not a certificate with its private key"},
+			contract: "v1.13", spec: legacy("config: {ghcr.io: {tls: {clientIdentity: {crt: " + encoded("text") + "}}}}"), want: verdict{err: "is not a certificate with its private key"},
 		},
-		"legacy user without a password": {"v1.12", legacy("config: {r.example: {auth: {username: u}}}"), verdict{warning: "a username, but no password"}},
-		"empty credentials":              {"v1.14", "documents: [{kind: RegistryAuthConfig, registryAuthConfig: {name: ghcr.io}}]", verdict{warning: "have no username"}},
+		"legacy user without a password": {contract: "v1.12", spec: legacy("config: {r.example: {auth: {username: u}}}"), want: verdict{warning: "a username, but no password"}},
+		"empty credentials":              {contract: "v1.14", spec: "documents: [{kind: RegistryAuthConfig, registryAuthConfig: {name: ghcr.io}}]", want: verdict{warning: "have no username"}},
 		"endpoint in two layers": {
-			"v1.14", "documents: [{kind: RegistryMirrorConfig, registryMirrorConfig: {name: registry.k8s.io, endpoints: [{url: 'http://m.example'}]}}]",
-			verdict{warning: "TalosConfigPatch harm spec.documents[0]: RegistryMirrorConfig/registry.k8s.io: /endpoints/1/url: repeats an endpoint"},
+			contract: "v1.14", spec: "documents: [{kind: RegistryMirrorConfig, registryMirrorConfig: {name: registry.k8s.io, endpoints: [{url: 'http://m.example'}]}}]",
+			want: verdict{warning: "TalosConfigPatch harm spec.documents[0]: RegistryMirrorConfig/registry.k8s.io: /endpoints/1/url: repeats an endpoint"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, tc.contract, true)
+			in := input(t, tc.contract, asControlPlane)
 			withRegistryList(t, &in, "{host: registry.k8s.io, endpoints: [{url: 'http://m.example'}]}")
-			checkVerdict(t, withPatch(t, in, "", tc.spec), "registry-pull", tc.want)
+			checkVerdict(t, withPatch(t, in, allowNoRule, tc.spec), "registry-pull", tc.want)
 		})
 	}
 }
 
+// Talos before v1.12.2 cannot apply a registry's TLS settings unless they have both a CA and a client certificate. The
+// render reports that only if the cluster specifies such a release. A case without want must render silently.
 func TestRegistryTLSIsReportedForTheReleasesThatCannotApplyIt(t *testing.T) {
 	t.Parallel()
 
@@ -176,9 +182,9 @@ func TestRegistryTLSIsReportedForTheReleasesThatCannotApplyIt(t *testing.T) {
 		talos, tls string
 		want       verdict
 	}{
-		"only a CA":             {"v1.12.1", "caSecretRef: {name: ca}", verdict{err: "use v1.12.2 or later"}},
-		"no verification":       {"v1.12.0", "insecureSkipVerify: true", verdict{err: "Talos v1.12.0 cannot pull"}},
-		"only a certificate":    {"v1.12.1", client, verdict{warning: "use v1.12.2 or later"}},
+		"only a CA":             {talos: "v1.12.1", tls: "caSecretRef: {name: ca}", want: verdict{err: "use v1.12.2 or later"}},
+		"no verification":       {talos: "v1.12.0", tls: "insecureSkipVerify: true", want: verdict{err: "Talos v1.12.0 cannot pull"}},
+		"only a certificate":    {talos: "v1.12.1", tls: client, want: verdict{warning: "use v1.12.2 or later"}},
 		"both":                  {talos: "v1.12.1", tls: client + ", caSecretRef: {name: ca}"},
 		"fixed release":         {talos: "v1.12.2", tls: "caSecretRef: {name: ca}"},
 		"release not specified": {tls: "caSecretRef: {name: ca}"},
@@ -186,7 +192,7 @@ func TestRegistryTLSIsReportedForTheReleasesThatCannotApplyIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.12", false)
+			in := input(t, "v1.12", asWorker)
 			clusterConfig(&in).Spec.Talos.Version = tc.talos
 			withRegistryList(t, &in, "{host: r.example, tls: {"+tc.tls+"}}")
 			checkVerdict(t, in, "registry-pull", tc.want)
@@ -218,7 +224,7 @@ func TestImagePullSecretSuppliesTheEntryOfItsHost(t *testing.T) {
 			t.Parallel()
 
 			g := NewWithT(t)
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			clusterConfig(&in).Spec.Registries = []bootstrapv1.Registry{{Host: tc.host, Username: tc.username, AuthSecretRef: ref("pull")}}
 			secrets := map[string]machineconfig.Object{"pull": secretWith(map[string][]byte{".dockerconfigjson": []byte(`{"auths": {` + tc.auths + `}}`)})}
 

@@ -17,7 +17,7 @@ import (
 func TestUnresolvedSecretsFailTheRender(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	clusterConfig(&in).Spec.AcceptedCAsSecretRef = ref("roots")
 	in.Credentials = machineconfig.Credentials{}
 
@@ -29,7 +29,7 @@ func TestUnresolvedSecretsFailTheRender(t *testing.T) {
 func TestConcurrentRendersDoNotRace(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	layered(t, &in)
 
 	want := mustRender(t, in)
@@ -63,7 +63,7 @@ func TestReferenceToAPatchForAnotherClusterWarns(t *testing.T) {
 
 	const patchOfOther = "metadata: {name: p}\nspec: {layer: Pool, clusterName: c2, documents: [{kind: SysctlConfig, sysctlConfig: {params: {a.b: c}}}]}"
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	in.Patches = []*machineconfig.Patch{patch(t, patchOfOther)}
 	in.TalosConfig.Spec.PatchRefs = []bootstrapv1.PatchReference{{Name: "p"}}
 

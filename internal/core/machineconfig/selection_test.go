@@ -100,6 +100,9 @@ func TestContractIsSelectedByPrecedence(t *testing.T) {
 	}
 }
 
+// A Cluster uses the one TalosClusterConfig in its namespace that names it or selects its labels. Here it is c1, with
+// site=lab. It may have none, unless it has had one before (had), and must not have two. want is the selected name, and
+// tells has parts of the error.
 func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 	t.Parallel()
 
@@ -146,7 +149,7 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			cluster := input(t, "v1.14", false).Cluster.DeepCopy()
+			cluster := input(t, "v1.14", asWorker).Cluster.DeepCopy()
 			if tc.had {
 				cluster.Annotations = map[string]string{bootstrapv1.ClusterConfigAnnotation: "old"}
 			}
@@ -169,6 +172,9 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 	}
 }
 
+// A machine gets the patches that target it, ordered by layer, priority and name. Those in its TalosConfig's patchRefs
+// (refs) come at the end of the Pool layer, whatever their own layer. want lists the layer and name of each applied
+// patch.
 func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 	t.Parallel()
 
@@ -224,7 +230,7 @@ func TestPatchesAreSelectedAndOrderedForAMachine(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 
 			for _, each := range tc.patches {
 				text := fmt.Sprintf("metadata: {name: %s}\nspec: {%s%s}", each, patches[each], documents)

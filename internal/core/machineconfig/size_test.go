@@ -21,7 +21,8 @@ spec:
     config: {machine: {files: [{path: /var/etc/NAME, op: create, permissions: 420, CONTENT}]}}
 `
 
-// The error names the largest source: a patch, or an object that a patch references.
+// A config must fit in a Secret of 1 MiB. If it does not, the error names up to three of its largest sources: patches,
+// or objects that patches reference. A patch's size is its file content plus 119 bytes of YAML.
 func TestOversizedConfigNamesTheLargestSource(t *testing.T) {
 	t.Parallel()
 
@@ -60,7 +61,7 @@ func TestOversizedConfigNamesTheLargestSource(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			in.Patches = tc.patches
 			in.References = machineconfig.NewReferences(tc.objects)
 
@@ -81,10 +82,12 @@ func TestOversizedConfigNamesTheLargestSource(t *testing.T) {
 	}
 }
 
+// Six registries each embed the same CA Secret of about 200 KiB, which exceeds the config's limit of 1 MiB. The error
+// must name that Secret. Only the first two digits of its size are compared.
 func TestTrustRootsCountTowardTheConfigSize(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	spec := &clusterConfig(&in).Spec
 	objects := map[string]machineconfig.Object{"ca": secretWith(map[string][]byte{
 		"ca.crt": []byte(strings.Repeat(string(in.Bundle.Certs.K8s.Crt), 200<<10/len(in.Bundle.Certs.K8s.Crt))),

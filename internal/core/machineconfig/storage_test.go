@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Each case breaks the valid TalosStorage longhorn that withStorage adds. The render must report one error for each
+// invalid field in want, with that object as its source.
 func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 	t.Parallel()
 
@@ -62,7 +64,7 @@ func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			withStorage(&in)
 			tc.change(&in.Storages[0].Spec)
 
@@ -93,7 +95,7 @@ func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.
 	for _, contract := range []string{"v1.12", "v1.13", "v1.14"} {
 		t.Run(contract, func(t *testing.T) {
 			g := NewWithT(t)
-			in := input(t, contract, false)
+			in := input(t, contract, asWorker)
 			without := mustRender(t, in).Bytes
 
 			withStorage(&in)
@@ -101,7 +103,7 @@ func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.
 
 			changed := in
 			first := in
-			corrected := input(t, contract, false)
+			corrected := input(t, contract, asWorker)
 			changed.Running = without
 			first.FirstInstall = true
 
@@ -138,7 +140,7 @@ func TestStorageThatMayNotWorkIsAWarning(t *testing.T) {
 		document("UserVolumeConfig", `name: a, volumeType: disk, provisioning: {diskSelector: {match: 'disk.serial == "a" || !system_disk'}}`): "whole-disk-selector",
 	} {
 		t.Run(patch, func(t *testing.T) {
-			in := input(t, "v1.13", false)
+			in := input(t, "v1.13", asWorker)
 			in.Proposed = true
 			in.Patches = []*machineconfig.Patch{talosPatch(t, "storage", bootstrapv1.PatchLayerCluster, patch)}
 
@@ -156,7 +158,7 @@ func TestLonghornDisksOnAMachinePoolAreAnError(t *testing.T) {
 	t.Parallel()
 
 	pool := func(contract string) machineconfig.Input {
-		in := input(t, contract, false)
+		in := input(t, contract, asWorker)
 		in.Machine.Kind = machineconfig.KindMachinePool
 		in.Machine.Name = "spot"
 		in.FirstInstall = true
@@ -173,7 +175,7 @@ func TestLonghornDisksOnAMachinePoolAreAnError(t *testing.T) {
 	g.Expect(machineconfig.Render(governed)).Error().To(rejected("TalosStorage longhorn"))
 
 	label := legacySpec("machine: {nodeLabels: {node.longhorn.io/create-default-disk: 'true'}}")
-	g.Expect(machineconfig.Render(withPatch(t, pool("v1.12"), "", label))).Error().To(rejected("TalosConfigPatch harm"))
+	g.Expect(machineconfig.Render(withPatch(t, pool("v1.12"), allowNoRule, label))).Error().To(rejected("TalosConfigPatch harm"))
 	g.Expect(renderWarnings(t, withPatch(t, pool("v1.12"), "data-loss", label))).To(ContainSubstring("[rule: data-loss]"))
 	g.Expect(renderWarnings(t, withPatch(t, governed, "data-loss", legacySpec("machine: {sysctls: {vm.swappiness: '7'}}")))).To(ContainSubstring("[rule: data-loss]"))
 

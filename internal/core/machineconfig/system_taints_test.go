@@ -31,7 +31,7 @@ func TestARunningWorkerRegistersOnlyThePermanentTaintsThatItHadAndStillHas(t *te
 
 	for _, contract := range []string{"v1.12", "v1.14"} {
 		t.Run(contract, func(t *testing.T) {
-			plain := input(t, contract, false)
+			plain := input(t, contract, asWorker)
 
 			for name, tc := range map[string]struct{ running, specified, want []string }{
 				"booted by an earlier release": {specified: []string{"gpu"}},
@@ -63,7 +63,7 @@ func TestPermanentTaintsJoinThoseOfAPatchWithoutRepeatingThem(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			patched := withPatch(t, input(t, tc.contract, false), "", tc.spec)
+			patched := withPatch(t, input(t, tc.contract, asWorker), allowNoRule, tc.spec)
 			in := tainted(patched, "gpu", "ssd")
 
 			config := string(mustRender(t, in).Bytes)

@@ -119,7 +119,9 @@ func renderOf(t *testing.T, in machineconfig.Input) rendered {
 	return rendered{provider, config.Warnings}
 }
 
-// Each setting is applied alone, for every supported config contract and both machine roles.
+// Each entry of settings changes one field of the render input (change), and reads the matching value from the rendered
+// config (see). For each contract and role where it is effective, that value must change to want. Elsewhere it must
+// stay as it was. No setting may cause a warning.
 func TestEachSettingTakesEffectInTheConfig(t *testing.T) {
 	t.Parallel()
 

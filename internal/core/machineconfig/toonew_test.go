@@ -13,8 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A patch is rejected if it uses a value that the machine's Talos version does not support, even if that version knows
-// the kind and field.
+// A patch is rejected if it uses a kind, field or value that the machine's Talos does not support. Each case has a
+// contract, which is also the Talos version here, a document, and the expected errors as "document | field | first
+// version that supports it".
 func TestValuesTooNewForTalosAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -55,7 +56,7 @@ func TestValuesTooNewForTalosAreRejected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, tc.contract, false)
+			in := input(t, tc.contract, asWorker)
 			in.Patches = append(in.Patches, patch(t, "metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, documents: ["+tc.document+"]}"))
 
 			_, err := machineconfig.Render(in)

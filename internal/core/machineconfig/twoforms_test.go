@@ -27,34 +27,34 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	for name, tc := range map[string]struct {
 		modern, legacy string // documents in Talos' format
 		at, other      string // the legacy field, and the conflicting document and field; empty if valid
-		write          string
+		write          string // the form that the warning advises
 	}{
-		"sysctl":          {document + "SysctlConfig, params: {vm.swappiness: '1'}}", "{machine: {sysctls: {vm.swappiness: '60'}}}", "/machine/sysctls/vm.swappiness", "SysctlConfig /params/vm.swappiness", "SysctlConfig (params)"},
-		"sysctl, slashes": {document + "SysctlConfig, params: {net/ipv4/ip_forward: '1'}}", "{machine: {sysctls: {net.ipv4.ip_forward: '0'}}}", "/machine/sysctls/net.ipv4.ip_forward", "SysctlConfig /params/net~1ipv4~1ip_forward", "SysctlConfig (params)"},
-		"same sysctl":     {document + "SysctlConfig, params: {vm.swappiness: '1'}}", "{machine: {sysctls: {vm.swappiness: '1', vm.max_map_count: '262144'}}}", "", "", ""},
-		"sysfs":           {document + "SysfsConfig, params: {kernel.mm.ksm.run: '1'}}", "{machine: {sysfs: {kernel.mm.ksm.run: '0'}}}", "/machine/sysfs/kernel.mm.ksm.run", "SysfsConfig /params/kernel.mm.ksm.run", "SysfsConfig (params)"},
-		"environment":     {document + "EnvironmentConfig, variables: {http_proxy: 'http://a'}}", "{machine: {env: {http_proxy: 'http://b'}}}", "/machine/env/http_proxy", "EnvironmentConfig /variables/http_proxy", "EnvironmentConfig (variables)"},
-		"module":          {document + "KernelModuleConfig, name: loop, parameters: [max_loop=8]}", "{machine: {kernel: {modules: [{name: btrfs}, {name: loop}]}}}", "/machine/kernel/modules/1", "KernelModuleConfig/loop", "KernelModuleConfig"},
-		"same module":     {document + "KernelModuleConfig, name: loop}", "{machine: {kernel: {modules: [{name: loop}]}}}", "", "", ""},
-		"udev rule":       {document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", "{machine: {udev: {rules: [KERNEL==\"a\", KERNEL==\"b\"]}}}", "/machine/udev/rules/1", "only the rules of UdevRulesConfig", "UdevRulesConfig (rules)"},
-		"same udev rule":  {document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", "{machine: {udev: {rules: [KERNEL==\"a\"]}}}", "", "", ""},
-		"mirror":          {mirror, "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://other.example.com'], skipFallback: true}}}}}", "/machine/registries/mirrors/docker.io", "RegistryMirrorConfig/docker.io", "RegistryMirrorConfig"},
-		"mirror, flag":    {mirror, "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://mirror.example.com']}}}}}", "/machine/registries/mirrors/docker.io", "RegistryMirrorConfig/docker.io", "RegistryMirrorConfig"},
-		"same mirror":     {mirror, "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://mirror.example.com'], skipFallback: true}, ghcr.io: {endpoints: ['https://other.example.com']}}}}}", "", "", ""},
-		"credentials":     {document + "RegistryAuthConfig, name: a.example.com, username: a, password: p1}", "{machine: {registries: {config: {a.example.com: {auth: {username: a, password: p2}}}}}}", "/machine/registries/config/a.example.com/auth", "RegistryAuthConfig/a.example.com", "RegistryAuthConfig"},
-		"TLS":             {document + "RegistryTLSConfig, name: a.example.com, insecureSkipVerify: false}", "{machine: {registries: {config: {a.example.com: {tls: {insecureSkipVerify: true}}}}}}", "/machine/registries/config/a.example.com/tls", "RegistryTLSConfig/a.example.com", "RegistryTLSConfig"},
-		"same TLS":        {document + "RegistryTLSConfig, name: a.example.com, insecureSkipVerify: true}", "{machine: {registries: {config: {a.example.com: {tls: {insecureSkipVerify: true}}}}}}", "", "", ""},
-		"static pod":      {document + "KubeStaticPodConfig, name: probe, pod: " + pod + "}", "{machine: {pods: [" + strings.Replace(pod, "image: a", "image: b", 1) + "]}}", "/machine/pods/0", "KubeStaticPodConfig/probe /pod", "KubeStaticPodConfig"},
-		"same static pod": {document + "KubeStaticPodConfig, name: probe, pod: " + pod + "}", "{machine: {pods: [" + pod + "]}}", "", "", ""},
-		"mtu":             {document + "LinkConfig, name: eth0, mtu: 9000}", "{machine: {network: {interfaces: [{interface: eth0, mtu: 1500, addresses: [10.0.0.2/24]}]}}}", "/machine/network/interfaces/0/mtu", "LinkConfig/eth0 /mtu", "LinkConfig (mtu)"},
-		"addresses alone": {document + "LinkConfig, name: eth0, mtu: 9000}", "{machine: {network: {interfaces: [{interface: eth0, addresses: [10.0.0.2/24]}]}}}", "", "", ""},
-		"bond":            {document + "BondConfig, name: bond0, links: [eth0], bondMode: active-backup}", "{machine: {network: {interfaces: [{interface: bond0, bond: {mode: 802.3ad, interfaces: [eth1]}}]}}}", "/machine/network/interfaces/0", "BondConfig/bond0", "BondConfig"},
-		"VLAN":            {document + "VLANConfig, name: eth0.7, parent: eth0, vlanID: 7}", "{machine: {network: {interfaces: [{interface: eth0, vlans: [{vlanId: 7, addresses: [10.0.0.2/24]}]}]}}}", "/machine/network/interfaces/0/vlans/0", "VLANConfig/eth0.7", "VLANConfig"},
+		"sysctl":          {modern: document + "SysctlConfig, params: {vm.swappiness: '1'}}", legacy: "{machine: {sysctls: {vm.swappiness: '60'}}}", at: "/machine/sysctls/vm.swappiness", other: "SysctlConfig /params/vm.swappiness", write: "SysctlConfig (params)"},
+		"sysctl, slashes": {modern: document + "SysctlConfig, params: {net/ipv4/ip_forward: '1'}}", legacy: "{machine: {sysctls: {net.ipv4.ip_forward: '0'}}}", at: "/machine/sysctls/net.ipv4.ip_forward", other: "SysctlConfig /params/net~1ipv4~1ip_forward", write: "SysctlConfig (params)"},
+		"same sysctl":     {modern: document + "SysctlConfig, params: {vm.swappiness: '1'}}", legacy: "{machine: {sysctls: {vm.swappiness: '1', vm.max_map_count: '262144'}}}"},
+		"sysfs":           {modern: document + "SysfsConfig, params: {kernel.mm.ksm.run: '1'}}", legacy: "{machine: {sysfs: {kernel.mm.ksm.run: '0'}}}", at: "/machine/sysfs/kernel.mm.ksm.run", other: "SysfsConfig /params/kernel.mm.ksm.run", write: "SysfsConfig (params)"},
+		"environment":     {modern: document + "EnvironmentConfig, variables: {http_proxy: 'http://a'}}", legacy: "{machine: {env: {http_proxy: 'http://b'}}}", at: "/machine/env/http_proxy", other: "EnvironmentConfig /variables/http_proxy", write: "EnvironmentConfig (variables)"},
+		"module":          {modern: document + "KernelModuleConfig, name: loop, parameters: [max_loop=8]}", legacy: "{machine: {kernel: {modules: [{name: btrfs}, {name: loop}]}}}", at: "/machine/kernel/modules/1", other: "KernelModuleConfig/loop", write: "KernelModuleConfig"},
+		"same module":     {modern: document + "KernelModuleConfig, name: loop}", legacy: "{machine: {kernel: {modules: [{name: loop}]}}}"},
+		"udev rule":       {modern: document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", legacy: "{machine: {udev: {rules: [KERNEL==\"a\", KERNEL==\"b\"]}}}", at: "/machine/udev/rules/1", other: "only the rules of UdevRulesConfig", write: "UdevRulesConfig (rules)"},
+		"same udev rule":  {modern: document + "UdevRulesConfig, rules: [KERNEL==\"a\"]}", legacy: "{machine: {udev: {rules: [KERNEL==\"a\"]}}}"},
+		"mirror":          {modern: mirror, legacy: "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://other.example.com'], skipFallback: true}}}}}", at: "/machine/registries/mirrors/docker.io", other: "RegistryMirrorConfig/docker.io", write: "RegistryMirrorConfig"},
+		"mirror, flag":    {modern: mirror, legacy: "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://mirror.example.com']}}}}}", at: "/machine/registries/mirrors/docker.io", other: "RegistryMirrorConfig/docker.io", write: "RegistryMirrorConfig"},
+		"same mirror":     {modern: mirror, legacy: "{machine: {registries: {mirrors: {docker.io: {endpoints: ['https://mirror.example.com'], skipFallback: true}, ghcr.io: {endpoints: ['https://other.example.com']}}}}}"},
+		"credentials":     {modern: document + "RegistryAuthConfig, name: a.example.com, username: a, password: p1}", legacy: "{machine: {registries: {config: {a.example.com: {auth: {username: a, password: p2}}}}}}", at: "/machine/registries/config/a.example.com/auth", other: "RegistryAuthConfig/a.example.com", write: "RegistryAuthConfig"},
+		"TLS":             {modern: document + "RegistryTLSConfig, name: a.example.com, insecureSkipVerify: false}", legacy: "{machine: {registries: {config: {a.example.com: {tls: {insecureSkipVerify: true}}}}}}", at: "/machine/registries/config/a.example.com/tls", other: "RegistryTLSConfig/a.example.com", write: "RegistryTLSConfig"},
+		"same TLS":        {modern: document + "RegistryTLSConfig, name: a.example.com, insecureSkipVerify: true}", legacy: "{machine: {registries: {config: {a.example.com: {tls: {insecureSkipVerify: true}}}}}}"},
+		"static pod":      {modern: document + "KubeStaticPodConfig, name: probe, pod: " + pod + "}", legacy: "{machine: {pods: [" + strings.Replace(pod, "image: a", "image: b", 1) + "]}}", at: "/machine/pods/0", other: "KubeStaticPodConfig/probe /pod", write: "KubeStaticPodConfig"},
+		"same static pod": {modern: document + "KubeStaticPodConfig, name: probe, pod: " + pod + "}", legacy: "{machine: {pods: [" + pod + "]}}"},
+		"mtu":             {modern: document + "LinkConfig, name: eth0, mtu: 9000}", legacy: "{machine: {network: {interfaces: [{interface: eth0, mtu: 1500, addresses: [10.0.0.2/24]}]}}}", at: "/machine/network/interfaces/0/mtu", other: "LinkConfig/eth0 /mtu", write: "LinkConfig (mtu)"},
+		"addresses alone": {modern: document + "LinkConfig, name: eth0, mtu: 9000}", legacy: "{machine: {network: {interfaces: [{interface: eth0, addresses: [10.0.0.2/24]}]}}}"},
+		"bond":            {modern: document + "BondConfig, name: bond0, links: [eth0], bondMode: active-backup}", legacy: "{machine: {network: {interfaces: [{interface: bond0, bond: {mode: 802.3ad, interfaces: [eth1]}}]}}}", at: "/machine/network/interfaces/0", other: "BondConfig/bond0", write: "BondConfig"},
+		"VLAN":            {modern: document + "VLANConfig, name: eth0.7, parent: eth0, vlanID: 7}", legacy: "{machine: {network: {interfaces: [{interface: eth0, vlans: [{vlanId: 7, addresses: [10.0.0.2/24]}]}]}}}", at: "/machine/network/interfaces/0/vlans/0", other: "VLANConfig/eth0.7", write: "VLANConfig"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			in := input(t, "v1.14", false)
+			in := input(t, "v1.14", asWorker)
 			in.Patches = []*machineconfig.Patch{
 				talosPatch(t, "all", bootstrapv1.PatchLayerCluster, tc.modern), talosPatch(t, "some", bootstrapv1.PatchLayerPool, tc.legacy),
 			}
@@ -88,12 +88,13 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	}
 }
 
-// An object that sets a value in both the legacy and the new form is named once. Documents generated from the cluster's
-// settings are named too.
+// The warning about a value that is set in both the legacy and the new form names the source of each. First, a patch's
+// legacy mirror conflicts with the document that is generated from spec.registries. Then one patch has both forms, and
+// is named only once.
 func TestLegacyAndModernFormConflictWarningNamesEachSourceOnce(t *testing.T) {
 	t.Parallel()
 
-	in := input(t, "v1.14", false)
+	in := input(t, "v1.14", asWorker)
 	withRegistries(t, &in)
 
 	in.Patches = []*machineconfig.Patch{
@@ -105,7 +106,7 @@ func TestLegacyAndModernFormConflictWarningNamesEachSourceOnce(t *testing.T) {
 		t.Errorf("got %v, want %q at its end", got, want)
 	}
 
-	in = input(t, "v1.14", false)
+	in = input(t, "v1.14", asWorker)
 	in.Patches = []*machineconfig.Patch{talosPatch(t, "some", bootstrapv1.PatchLayerPool,
 		"machine: {sysctls: {vm.swappiness: '1'}}\n---\n{apiVersion: v1alpha1, kind: SysctlConfig, params: {vm.swappiness: '2'}}")}
 

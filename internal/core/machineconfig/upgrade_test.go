@@ -27,6 +27,9 @@ func besidePeer(in, peer machineconfig.Input) machineconfig.Input {
 	return in
 }
 
+// Each patch (named harm) works on Kubernetes 1.34 but breaks on 1.35. The upgrade is rejected both in place (onNode)
+// and for a new machine beside an older node (besidePeer). Both helpers take the desired input, then the existing one.
+// It only warns if the patch allows the rule, or if the new version already runs.
 func TestAnUpgradeIsRejectedIfItBreaksASettingThatNodesRun(t *testing.T) {
 	t.Parallel()
 
@@ -38,22 +41,22 @@ func TestAnUpgradeIsRejectedIfItBreaksASettingThatNodesRun(t *testing.T) {
 	}
 
 	for name, tc := range map[string]struct{ contract, spec, rule, message string }{
-		"gate in a list":      {"v1.12", apiServerFlags("feature-gates: ['A=true, UserNamespacesPodSecurityStandards=true']"), removed, "1.35 has removed the feature gate UserNamespacesPodSecurityStandards"},
-		"scheduler gate":      {"v1.14", document("KubeSchedulerConfig", "kubeSchedulerConfig", "extraArgs: {feature-gates: ["+gate+"=true]}"), removed, gate},
-		"kubelet flag":        {"v1.13", legacySpec("machine: {kubelet: {extraArgs: {pod-infra-container-image: [pause]}}}"), removed, "flag pod-infra-container-image"},
-		"legacy kubelet gate": {"v1.13", legacySpec("machine: {kubelet: {extraConfig: {featureGates: {" + gate + ": true}}}}"), removed, "extraConfig/featureGates/" + gate},
-		"kubelet gate":        {"v1.14", document("KubeletConfig", "kubeletConfig", "config: {featureGates: {"+gate+": true}}"), removed, gate},
-		"kube-proxy gate":     {"v1.14", document("KubeProxyConfig", "kubeProxyConfig", "config: {featureGates: {"+gate+": true}}"), removed, gate},
-		"locked gate":         {"v1.14", document("KubeletConfig", "kubeletConfig", "config: {featureGates: {ImageMaximumGCAge: false}}"), removed, "1.35 has locked"},
-		"legacy digest":       {"v1.12", legacySpec("cluster: {apiServer: {image: 'example.com/kube-apiserver:v1.34.3" + digest + "'}}"), "pinned-digest", "to Kubernetes v1.34.3"},
-		"digest":              {"v1.14", document("KubeletConfig", "kubeletConfig", "image: 'example.com/kubelet:v1.34.3"+digest+"'"), "pinned-digest", "to Kubernetes v1.34.3"},
+		"gate in a list":      {contract: "v1.12", spec: apiServerFlags("feature-gates: ['A=true, UserNamespacesPodSecurityStandards=true']"), rule: removed, message: "1.35 has removed the feature gate UserNamespacesPodSecurityStandards"},
+		"scheduler gate":      {contract: "v1.14", spec: document("KubeSchedulerConfig", "kubeSchedulerConfig", "extraArgs: {feature-gates: ["+gate+"=true]}"), rule: removed, message: gate},
+		"kubelet flag":        {contract: "v1.13", spec: legacySpec("machine: {kubelet: {extraArgs: {pod-infra-container-image: [pause]}}}"), rule: removed, message: "flag pod-infra-container-image"},
+		"legacy kubelet gate": {contract: "v1.13", spec: legacySpec("machine: {kubelet: {extraConfig: {featureGates: {" + gate + ": true}}}}"), rule: removed, message: "extraConfig/featureGates/" + gate},
+		"kubelet gate":        {contract: "v1.14", spec: document("KubeletConfig", "kubeletConfig", "config: {featureGates: {"+gate+": true}}"), rule: removed, message: gate},
+		"kube-proxy gate":     {contract: "v1.14", spec: document("KubeProxyConfig", "kubeProxyConfig", "config: {featureGates: {"+gate+": true}}"), rule: removed, message: gate},
+		"locked gate":         {contract: "v1.14", spec: document("KubeletConfig", "kubeletConfig", "config: {featureGates: {ImageMaximumGCAge: false}}"), rule: removed, message: "1.35 has locked"},
+		"legacy digest":       {contract: "v1.12", spec: legacySpec("cluster: {apiServer: {image: 'example.com/kube-apiserver:v1.34.3" + digest + "'}}"), rule: "pinned-digest", message: "to Kubernetes v1.34.3"},
+		"digest":              {contract: "v1.14", spec: document("KubeletConfig", "kubeletConfig", "image: 'example.com/kubelet:v1.34.3"+digest+"'"), rule: "pinned-digest", message: "to Kubernetes v1.34.3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			g := NewWithT(t)
-			plain := input(t, tc.contract, true)
-			before := atVersion(withPatch(t, plain, "", tc.spec), "v1.34.3")
+			plain := input(t, tc.contract, asControlPlane)
+			before := atVersion(withPatch(t, plain, allowNoRule, tc.spec), "v1.34.3")
 			after := atVersion(before, "v1.35.4")
 			allowed := atVersion(withPatch(t, plain, tc.rule, tc.spec), "v1.35.4")
 			rejected := MatchError(And(ContainSubstring("TalosConfigPatch harm"), ContainSubstring(tc.message), ofRule(tc.rule)))
@@ -87,7 +90,7 @@ func TestRemovedSettingsCountOnlyForTheComponentThatLostThem(t *testing.T) {
 		"gate that is new":    {spec: apiServerFlags("feature-gates: [UserNamespacesHostNetworkSupport=true]")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := atVersion(withPatch(t, input(t, "v1.13", !tc.worker), "", tc.spec), "v1.35.4")
+			in := atVersion(withPatch(t, input(t, "v1.13", !tc.worker), allowNoRule, tc.spec), "v1.35.4")
 			in.Proposed = true
 
 			if _, err := machineconfig.Render(in); tc.found {

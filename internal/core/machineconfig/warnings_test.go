@@ -67,7 +67,7 @@ func TestSuspiciousValuesOnlyWarn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := NewWithT(t)
-			in := input(t, tc.contract, true)
+			in := input(t, tc.contract, asControlPlane)
 
 			in.Strict = true
 			in.Patches = []*machineconfig.Patch{talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, tc.document)}

@@ -48,6 +48,9 @@ provisioning:
   grow: true
 `
 
+// A patch changes exactly the fields that it names, even to a zero value, and lists merge as in Talos. doc takes a
+// kind, a name and a body, and longhorn is a volume body with a disk selector, minSize 10GiB, maxSize 50% and grow
+// true. Replaying the changes that the merge reports on the base's values must also yield the result.
 func TestPatchesAreMergedIntoTheBaseConfig(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"a sparse patch keeps the disk selector and sizes": {
@@ -326,6 +329,8 @@ func TestMergingValuesOfDifferentTypesIsRejected(t *testing.T) {
 	}
 }
 
+// Applying a patch a second time leaves the config the same, unless the patch has a list whose items are appended. doc
+// takes a kind, a name and a body.
 func TestPatchingIsIdempotentExceptForAppendedLists(t *testing.T) {
 	tests := map[string]struct {
 		patch string
@@ -351,7 +356,8 @@ func TestPatchingIsIdempotentExceptForAppendedLists(t *testing.T) {
 	}
 }
 
-// A document is listed even if the patch does not change its values.
+// Reached lists every document that a patch names, whether the patch adds it (eth1), changes it (eth0) or leaves its
+// values as they are (KubePrismConfig). The legacy document is not patched, and so not listed.
 func TestDocumentsNamedByPatchesAreListed(t *testing.T) {
 	c := configFrom(t, docs("machine: {type: worker}", doc("KubePrismConfig", "", "port: 1"), doc("LinkConfig", "eth0", "mtu: 1")))
 	mustApply(t, c, mustLoad(t, docs(doc("KubePrismConfig", "", "port: 1"), doc("LinkConfig", "eth0", "mtu: 2"), doc("LinkConfig", "eth1", ""))), nil)
@@ -360,6 +366,8 @@ func TestDocumentsNamedByPatchesAreListed(t *testing.T) {
 	check.Equal(t, want, c.Reached())
 }
 
+// ReachedPointers lists the fields that were set in a document. An argument with a string value has one pointer, and
+// one with a list has a pointer per item. An empty list still gets index 0.
 func TestListValuedArgumentsHaveAJSONPointerPerItem(t *testing.T) {
 	c := configFrom(t, doc("KubeletConfig", "", "extraArgs: {a: x, b: [y], c: [y, z], d: [], e: ''}"))
 

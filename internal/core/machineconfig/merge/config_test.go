@@ -45,6 +45,8 @@ func TestEncodedConfigEqualsTalosEncoding(t *testing.T) {
 	}
 }
 
+// Eight goroutines merge the same patches into the same base. All must get the same result, and the base must stay
+// unchanged. check.Error with "" expects no error.
 func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 	base := generated(t, machine.TypeControlPlane)
 	before := encodeAll(t, New(base))
@@ -107,6 +109,8 @@ func TestBaseConfigThatCannotBeCopiedIsAnError(t *testing.T) {
 	}
 }
 
+// Build makes a patch from Go values instead of YAML. It merges only the fields that are set, so the base keeps its
+// others. A nil document is an error.
 func TestPatchCanBeBuiltFromGoDocuments(t *testing.T) {
 	kubelet := k8s.NewKubeletConfigV1Alpha1()
 	kubelet.KubeletImage = "example.com/kubelet:v2"
@@ -132,6 +136,7 @@ func TestPatchCanBeBuiltFromGoDocuments(t *testing.T) {
 	}
 }
 
+// A document's ID is its kind, followed by its name if it has one. The legacy document has the ID Config.
 func TestConfigDocumentsAreListedByKindAndName(t *testing.T) {
 	documents := map[string]string{
 		"Config":          "machine: {}",

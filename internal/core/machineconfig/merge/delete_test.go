@@ -20,7 +20,9 @@ const legacyNetwork = `machine:
       - {interface: eth2}
 `
 
-// $patch: delete works in every position where Talos supports it. The cases also cover targets that do not exist.
+// "$patch: delete" works in every position where Talos supports it, and does nothing if its target is missing.
+// Replaying the reported changes must also yield the result. longhorn is a volume with a disk selector, both sizes and
+// grow. legacyNetwork has network settings, certSANs, a CA and the sysctls a/b and c.
 func TestPatchDeleteSupportsEveryTalosForm(t *testing.T) {
 	tests := map[string]struct{ base, patch, want string }{
 		"a document": {
@@ -96,6 +98,9 @@ func TestPatchDeleteSupportsEveryTalosForm(t *testing.T) {
 	}
 }
 
+// Delete removes a document, or what a JSON pointer names in it. A list element is selected by its index, its text or
+// its key field. A missing target is no error, and Delete returns true and reports changes only if it removed
+// something.
 func TestDeleteRemovesDocumentsFieldsAndElements(t *testing.T) {
 	legacy := ID{Kind: LegacyKind}
 	eth0 := ID{Kind: "LinkConfig", Name: "eth0"}
@@ -151,6 +156,8 @@ func TestDeleteRemovesDocumentsFieldsAndElements(t *testing.T) {
 	}
 }
 
+// Deleting a list element shifts the later ones. Their values must be reported as moved from the old pointer to the new
+// one, not as set, so that they keep their source.
 func TestElementsAfterADeletedOneKeepTheirProvenance(t *testing.T) {
 	names := map[Op]string{OpSet: "set", OpDelete: "delete", OpMove: "move"}
 	c := configFrom(t, "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1, mtu: 1}]}}")
@@ -170,6 +177,8 @@ func TestElementsAfterADeletedOneKeepTheirProvenance(t *testing.T) {
 	check.Equal(t, want, got)
 }
 
+// CheckDeletion validates a deletion without a config: it must name something that a config can have and that may be
+// deleted. A case without want is valid.
 func TestDeletingAnUnknownKindOrFieldIsRejected(t *testing.T) {
 	tests := map[string]struct {
 		id      ID
@@ -229,6 +238,8 @@ func TestDeletingAnUnknownKindOrFieldIsRejected(t *testing.T) {
 	}
 }
 
+// "$patch: delete" selects a list element by the value of one of its fields. ElementPointer converts such a selection
+// (list, key, value) into a pointer, and deleting that pointer must remove the same element.
 func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 	legacy := ID{Kind: LegacyKind}
 
@@ -289,6 +300,7 @@ func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
 	}
 }
 
+// VLANs are keyed by their ID. There is no VLAN 1, so nothing is deleted, although the list has an element at index 1.
 func TestNumberInADeletionPathMatchesAVLANIDNotAListIndex(t *testing.T) {
 	const base = "machine: {network: {interfaces: [{interface: e, vlans: [{vlanId: 5}, {vlanId: 6}]}]}}"
 

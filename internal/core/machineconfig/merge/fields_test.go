@@ -15,7 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// For every field of every machinery kind, a patch with only that field sets it completely, keeps all others, and is idempotent.
+// For every field of every machinery kind, a patch with only that field sets it completely, keeps all others, and is
+// idempotent. base and other have every field set, to different values. For each field (a place), saying writes a patch
+// with other's value, and checkApplied compares the merge with want, in which the field is set by reflection.
 func TestEveryFieldCanBePatchedAlone(t *testing.T) {
 	count := 0
 	types := map[string]bool{}
@@ -56,6 +58,7 @@ func TestEveryFieldCanBePatchedAlone(t *testing.T) {
 		check.Equal(t, before, encode(t, base))
 	})
 
+	// Guard against a walk that skips fields, or the types that are hardest to merge.
 	if count < 540 {
 		t.Errorf("walked %d fields, want at least 540", count)
 	}
@@ -156,7 +159,8 @@ func zeroText(t reflect.Type) *yaml.Node {
 }
 
 // A patch that explicitly sets a field to its zero value, such as false or 0, must overwrite the base's value, for
-// every field of every kind. Only the types listed in noZero have no zero value that a patch can express.
+// every field of every kind. base has every field set. For each field (a place), saying writes the patch, and want has
+// the field zeroed by reflection. Only the types listed in noZero have no zero value that a patch can express.
 func TestEveryFieldCanBeSetToZero(t *testing.T) {
 	count := 0
 	without := map[string]bool{}

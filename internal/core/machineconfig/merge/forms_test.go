@@ -14,12 +14,13 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// In every document kind, each type with a custom text format has a description of that format for error messages.
+// An error about an invalid value must describe the expected format. The test walks the type description (plan) of
+// every document kind. Each scalar with a custom text format needs an entry in forms, or must be an enum.
 func TestEveryCustomTextFormatHasADescription(t *testing.T) {
 	t.Parallel()
 
 	// These types have a dedicated error message instead.
-	spoken := map[reflect.Type]bool{
+	hasOwnMessage := map[reflect.Type]bool{
 		urlType: true, endpointType: true, reflect.TypeFor[cel.Expression](): true,
 		reflect.TypeFor[[]byte](): true, reflect.TypeFor[v1alpha1.Base64Bytes](): true,
 	}
@@ -35,7 +36,7 @@ func TestEveryCustomTextFormatHasADescription(t *testing.T) {
 
 		seen[p] = true
 
-		if p.shape == shapeScalar && p.custom && !spoken[p.typ] && forms[p.typ] == "" && len(namesOfEnum(p.typ)) == 0 {
+		if p.shape == shapeScalar && p.custom && !hasOwnMessage[p.typ] && forms[p.typ] == "" && len(namesOfEnum(p.typ)) == 0 {
 			t.Errorf("%s: what does it take?", p.typ)
 		}
 
@@ -62,6 +63,8 @@ func TestEveryCustomTextFormatHasADescription(t *testing.T) {
 	}
 }
 
+// namesOfEnum finds the valid names of an enum type for error messages, and must agree with machinery's own list. It
+// returns nil for a type that also accepts other values.
 func TestEnumDescriptionsMatchMachinery(t *testing.T) {
 	t.Parallel()
 

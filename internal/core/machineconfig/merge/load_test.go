@@ -99,7 +99,8 @@ func TestCommonMistakesInPatchesAreExplained(t *testing.T) {
 	}
 }
 
-// The YAML parser's own message may change, but Ichor's text around it must not.
+// Invalid YAML must yield an *Error that names the document, here the first. The message comes from the YAML parser and
+// may change, so it is not compared.
 func TestBrokenYAMLInAPatchIsReported(t *testing.T) {
 	for name, patch := range map[string]string{
 		"unclosed":       "machine: [",
@@ -119,6 +120,8 @@ func TestBrokenYAMLInAPatchIsReported(t *testing.T) {
 	}
 }
 
+// A load error has its location as fields. The misspelled mtuu is in the second document (index 1), on line 6 of the
+// patch, after the separator, apiVersion, kind and name. The wrapped cause is not compared.
 func TestLoadErrorExposesItsLocationAndMessage(t *testing.T) {
 	_, err := Load([]byte(docs("machine: {type: worker}", doc("LinkConfig", "eth0", "mtuu: 1"))))
 
@@ -133,6 +136,8 @@ func TestLoadErrorExposesItsLocationAndMessage(t *testing.T) {
 	check.Equal(t, want, got)
 }
 
+// Eleven levels of YAML aliases, each of which repeats the previous level ten times, would exhaust memory. Load must
+// reject them.
 func TestAliasExplosionIsRejected(t *testing.T) {
 	var b strings.Builder
 
@@ -149,6 +154,8 @@ func TestAliasExplosionIsRejected(t *testing.T) {
 	check.ErrorContains(t, err, "too large once aliases are expanded")
 }
 
+// Documents lists each document of a patch with its position, whether it has values to merge, and the pointers that it
+// deletes, where "" is the whole document. The null document at index 0 is skipped.
 func TestLoadedPatchListsItsDocuments(t *testing.T) {
 	p := mustLoad(t, docs("null", doc("LinkConfig", "eth0", "mtu: 1"), doc("LinkConfig", "eth1", "$patch: delete"),
 		"machine: {sysctls: {a/b: {$patch: delete}}, network: {interfaces: [{interface: eth0, $patch: delete}]}}"))
@@ -173,6 +180,8 @@ func TestLoadedPatchListsItsDocuments(t *testing.T) {
 	check.Equal(t, want, got)
 }
 
+// planFor derives how to merge a Go type. It must reject a type whose merge behavior it cannot know, instead of
+// guessing, so that a new machinery type is noticed.
 func TestUnknownMergeRuleIsRejected(t *testing.T) {
 	for name, test := range map[string]struct {
 		value any
@@ -248,6 +257,7 @@ func FuzzMerge(f *testing.F) {
 	})
 }
 
+// A value of 1 MiB and 16 aliases of it expand beyond the limit of 16 MiB, although the patch has few nodes.
 func TestAliasesOfALongValueAreRejected(t *testing.T) {
 	_, err := Load([]byte("machine: {certSANs: [&a " + strings.Repeat("x", 1<<20) + strings.Repeat(", *a", 16) + "]}"))
 	check.ErrorContains(t, err, "limit of 16 MiB")

@@ -9,7 +9,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A value from a Secret stays masked in fields that are not secret themselves, wherever a merge moves it.
+// A value from a Secret stays masked in fields that are not secret themselves, wherever a merge moves it. LoadSecret
+// marks the given pointers of a patch as secret. The pod "hidden" is appended to a list, from index 0 to index 1, and
+// the pod "c" replaces the plain pod "b". Their images must be masked in the config, its clone and the reported
+// changes, while the others stay readable.
 func TestValuesFromSecretsStayMasked(t *testing.T) {
 	t.Parallel()
 

@@ -8,6 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A URL has a credential (true) if a query parameter has a name such as token or sig and a literal value. An empty
+// value, a similar word such as "monkey", and text outside a query do not count.
 func TestCredentialsInAURLQueryAreDetected(t *testing.T) {
 	t.Parallel()
 

@@ -101,7 +101,8 @@ func dropZeros(s *presence, p *plan, v reflect.Value) {
 	s.fields = kept
 }
 
-// The listed values are compared with those that a YAML decoder finds in the encoded document.
+// For random documents of every kind, LeavesOf must list each value exactly once, under the same pointers that a plain
+// YAML decoder finds in the encoded document.
 func TestListedValuesMatchTheEncodedConfig(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
@@ -212,7 +213,8 @@ func replay(t *testing.T, leaves map[string]string, change Change) {
 	}
 }
 
-// Overwriting the whole result must change neither the base nor the patch.
+// Bases and patches are shared between renders, so a merge must copy what it takes from them. For random documents of
+// every kind, overwriting every value of the result (scribble) must change neither the base nor the patch.
 func TestMergedConfigSharesNoMemoryWithItsInputs(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {

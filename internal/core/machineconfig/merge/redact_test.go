@@ -9,6 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Redactor builds a function that masks secrets in free text, such as a node's log. It masks the config's secret
+// values, also in escaped form, as well as random-looking tokens and logins in URLs. Other values of the config, such
+// as a path, stay readable.
 func TestRedactorMasksOnlySecrets(t *testing.T) {
 	redact, err := merge.Redactor([]byte(`version: v1alpha1
 machine:

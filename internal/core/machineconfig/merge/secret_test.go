@@ -199,6 +199,8 @@ resources:
 	return object
 }
 
+// For a random document of every kind, the masked and the plain encoding must have the same values once the secret ones
+// are left out, which plainLeaves does.
 func TestMaskingChangesOnlySecretValues(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		c := configOf(t, seeded(t, 3, true).document(empty))
@@ -239,6 +241,8 @@ func plainLeaves(value any, pointer string, secrets map[string]bool, out map[str
 	}
 }
 
+// HasUserInfo is true for text that contains a URL with a user or password, or user:password@host without a scheme. An
+// @ in a path, a mail address or an image digest does not count.
 func TestUserInfoInAURLIsSecret(t *testing.T) {
 	tests := map[string]bool{
 		"https://user:pass@host/x":                  true,
@@ -284,7 +288,8 @@ func TestUserInfoOfAnEndpointIsMasked(t *testing.T) {
 	}
 }
 
-// Booleans and objects are shown even if their field name suggests a secret.
+// In free-form config, a string is secret (true) if its own name or its parent's suggests a secret. A boolean is not,
+// and neither are the kind and apiVersion of such a parent.
 func TestFieldsThatOnlySoundSecretAreNotMasked(t *testing.T) {
 	t.Parallel()
 

@@ -89,10 +89,10 @@ func TestExpressionParsingPerPatchIsBounded(t *testing.T) {
 
 	document := patch.Documents()[0].Document
 
-	for letters, want := range map[int]int{7: 0, 6: 1, 0: 2} {
-		t.Run(fmt.Sprint(letters), func(t *testing.T) {
-			left := letters
-			check.EqualIn(t, fmt.Sprint(letters, " characters"), want, len(badExpressions(document, &left)))
+	for budget, want := range map[int]int{7: 0, 6: 1, 0: 2} {
+		t.Run(fmt.Sprint(budget), func(t *testing.T) {
+			remaining := budget
+			check.EqualIn(t, fmt.Sprint(budget, " characters"), want, len(badExpressions(document, &remaining)))
 		})
 	}
 }

@@ -21,6 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Talos rejects a config that has a setting both in the legacy document and in the document that replaces it. misplaced
+// blames the form that the config contract does not use, and says how to write it instead. A case without want has no
+// conflict.
 func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 	t.Parallel()
 
@@ -255,6 +258,8 @@ func legacyWith(t *testing.T, pointer, sample string) *v1alpha1.Config {
 	return provider.RawV1Alpha1()
 }
 
+// The table of legacy settings names the document that replaces each one (Write). Since is the first Talos version with
+// that kind, and is zero if no version has it, as after a typo.
 func TestEveryLegacySettingHasAKnownSuccessor(t *testing.T) {
 	t.Parallel()
 

@@ -65,7 +65,8 @@ pod: {spec: {containers: [{name: main-key, env: [{name: DB_PASSWORD, value: s3cr
 	check.Equal(t, want, got)
 }
 
-// Admission warnings and the convert command share the check for names that suggest a secret.
+// A variable's name suggests a secret if it ends in a word such as KEY, PASS or TOKEN. Words that only contain those
+// letters, and names such as CREDENTIALS_FILE, do not. Admission warnings and the convert command share this check.
 func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 	t.Parallel()
 
@@ -81,8 +82,8 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 	}
 }
 
-// Plaintext secrets are detected in documents other than the legacy v1alpha1 config, including kinds that a
-// TalosConfigPatch cannot hold yet.
+// Plaintext secrets are also detected outside the legacy v1alpha1 document. Each case has a document and the pointer of
+// its secret, or "" if it has none or the field is meant for credentials. No error may quote the secret.
 func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 	t.Parallel()
 

@@ -12,8 +12,8 @@ import (
 )
 
 // Credentials for a registry are not sent to its mirror. That needs no warning if pulls can fall back to the registry,
-// which uses them. The last field marks the cases in which the settings were probably meant for the mirror, so that the
-// check warns.
+// which uses them. The check warns if the settings were probably meant for the mirror. listed has the hosts in
+// spec.registries.
 func TestAMirrorNeedsNoCredentialsOfTheRegistryThatPullsFallBackTo(t *testing.T) {
 	t.Parallel()
 
@@ -28,10 +28,10 @@ func TestAMirrorNeedsNoCredentialsOfTheRegistryThatPullsFallBackTo(t *testing.T)
 		listed []string
 		warns  bool
 	}{
-		"a fallback":               {mirror + auth, nil, false},
-		"no fallback":              {mirror + "skipFallback: true\n" + auth, nil, true},
-		"TLS settings":             {mirror + auth + tls, nil, true},
-		"entry of spec.registries": {mirror + auth, []string{"r.example"}, true},
+		"a fallback":               {config: mirror + auth, listed: nil, warns: false},
+		"no fallback":              {config: mirror + "skipFallback: true\n" + auth, listed: nil, warns: true},
+		"TLS settings":             {config: mirror + auth + tls, listed: nil, warns: true},
+		"entry of spec.registries": {config: mirror + auth, listed: []string{"r.example"}, warns: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -11,6 +11,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Suspects is a heuristic for content that may hold a credential: a value after a word such as "password", a
+// random-looking string, a lone word in a file, or a file with a secret name or private permissions. References to
+// secrets and ordinary settings do not count. Each case has a config format, the text to put in it, and whether it is
+// suspect.
 func TestSuspectsTellCredentialsFromPlainContent(t *testing.T) {
 	const (
 		file     = `machine: {files: [{op: create, path: /var/etc/agent.conf, content: %q}]}`
