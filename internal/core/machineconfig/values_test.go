@@ -207,6 +207,9 @@ var wrongTogether = map[string]struct{ contract, document, want string }{
 	"address of a metric":                  {"v1.14", document("KubeProxyConfig", "config: {metricsBindAddress: 0.0.0.0}"), "KubeProxyConfig: /config/metricsBindAddress: must be an IP address and a port"},
 }
 
+// The documents in wrongTogether are invalid only as part of a whole config, where another patch could still fix them.
+// Admission must therefore accept them. The render must fail, with an error that names the patch (the prefix bad) and
+// continues with want.
 func TestPatchThatMakesTheMergedConfigInvalidIsAdmittedButFailsToRender(t *testing.T) {
 	t.Parallel()
 
@@ -231,7 +234,8 @@ func admitTalos(t *testing.T, document string) error {
 	return talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, document).Check()
 }
 
-// The values are valid variants of those in wrongValues.
+// Validation must not reject realistic or unusual values that Talos accepts. Each case has a config contract and
+// documents in Talos' format, which must render as a patch of a control-plane machine.
 func TestValidValuesInPatchesAreAccepted(t *testing.T) {
 	t.Parallel()
 

@@ -60,6 +60,8 @@ var suspiciousValues = map[string]struct{ contract, document, want string }{
 	"watchdog by a name":            {"v1.14", document("WatchdogTimerConfig", "device: watchdog0"), "WatchdogTimerConfig: /device: is not a device path"},
 }
 
+// The documents in suspiciousValues are probably mistakes, but may be intended. They must pass admission and even a
+// strict render, with a warning that names the patch (the prefix bad), continues with want, and quotes no secret.
 func TestSuspiciousValuesOnlyWarn(t *testing.T) {
 	t.Parallel()
 

@@ -12,6 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/records"
 )
 
+// When a user's manifest replaces a stored object, Keep carries over the state that Ichor and Cluster API recorded on
+// it, unless the manifest sets its own value. What the user had set, including requests in Ichor's annotations, is
+// dropped if the manifest omits it.
 func TestReplacementKeepsIchorsRecordsAndNothingOfTheUser(t *testing.T) {
 	for name, test := range map[string]struct{ kind, stored, manifest, want string }{
 		"a control plane stays activated, and keeps its owner": {

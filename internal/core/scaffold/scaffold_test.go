@@ -71,25 +71,26 @@ func outcome(options scaffold.Options, found ...scaffold.Host) string {
 func choice(value string) map[string]string { return map[string]string{address: value} }
 
 // The install disk is chosen automatically only if Talos is already on it, or if it is the only internal candidate.
-// Otherwise the user must pass --install-disk (the second field). outcome returns the generated files, or "error: " and
-// the message, of which want is a part. stick is the boot medium.
+// Otherwise the user must pass --install-disk (flag). outcome returns the generated files, or "error: " and the
+// message, of which want is a part. nvme has the serial N1, sata is /dev/sda with the WWID naa.1, usb is /dev/sdc, and
+// stick is the boot medium /dev/sdb.
 func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 	for name, test := range map[string]struct {
 		disks disks
 		flag  map[string]string
 		want  string
 	}{
-		"the only disk":            {disks{nvme, stick}, nil, `disk: 'disk.serial == "N1"'`},
-		"two disks":                {disks{nvme, sata}, nil, "error: choose the install disk of host 192.0.2.11 with --install-disk 192.0.2.11=VALUE, where VALUE is one of /dev/nvme0n1, /dev/sda"},
-		"an empty and a used disk": {disks{nvme, with(sata, infrastructurev1.DiskData)}, nil, "error: choose the install disk"},
-		"a chosen disk":            {disks{nvme, sata}, choice("/dev/sda"), `disk.wwid == "naa.1"`},
-		"only a USB disk":          {disks{usb}, nil, "error: choose the install disk"},
-		"a chosen USB disk":        {disks{usb}, choice("/dev/sdc"), `disk.dev_path == "/dev/sdc"`},
-		"only the boot medium":     {disks{stick}, nil, "error: there is no candidate"},
-		"the boot medium by flag":  {disks{nvme, stick}, choice("/dev/sdb"), "error: --install-disk: /dev/sdb cannot be the install disk"},
-		"already installed":        {disks{nvme, with(sata, infrastructurev1.DiskSystem)}, nil, `disk.wwid == "naa.1"`},
-		"installed elsewhere":      {disks{nvme, with(sata, infrastructurev1.DiskSystem)}, choice("/dev/nvme0n1"), "error: --install-disk"},
-		"a shared serial number":   {disks{nvme, {Path: "/dev/nvme0n2", Serial: "N1"}}, choice("/dev/nvme0n2"), `disk.dev_path == "/dev/nvme0n2"`},
+		"the only disk":            {disks: disks{nvme, stick}, want: `disk: 'disk.serial == "N1"'`},
+		"two disks":                {disks: disks{nvme, sata}, want: "error: choose the install disk of host 192.0.2.11 with --install-disk 192.0.2.11=VALUE, where VALUE is one of /dev/nvme0n1, /dev/sda"},
+		"an empty and a used disk": {disks: disks{nvme, with(sata, infrastructurev1.DiskData)}, want: "error: choose the install disk"},
+		"a chosen disk":            {disks: disks{nvme, sata}, flag: choice("/dev/sda"), want: `disk.wwid == "naa.1"`},
+		"only a USB disk":          {disks: disks{usb}, want: "error: choose the install disk"},
+		"a chosen USB disk":        {disks: disks{usb}, flag: choice("/dev/sdc"), want: `disk.dev_path == "/dev/sdc"`},
+		"only the boot medium":     {disks: disks{stick}, want: "error: there is no candidate"},
+		"the boot medium by flag":  {disks: disks{nvme, stick}, flag: choice("/dev/sdb"), want: "error: --install-disk: /dev/sdb cannot be the install disk"},
+		"already installed":        {disks: disks{nvme, with(sata, infrastructurev1.DiskSystem)}, want: `disk.wwid == "naa.1"`},
+		"installed elsewhere":      {disks: disks{nvme, with(sata, infrastructurev1.DiskSystem)}, flag: choice("/dev/nvme0n1"), want: "error: --install-disk"},
+		"a shared serial number":   {disks: disks{nvme, {Path: "/dev/nvme0n2", Serial: "N1"}}, flag: choice("/dev/nvme0n2"), want: `disk.dev_path == "/dev/nvme0n2"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
@@ -98,7 +99,8 @@ func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 }
 
 // Longhorn gets a second disk automatically only if it is the only one and is empty. Without one, it gets a directory
-// on the system disk. The second field is the user's choice, and want is part of the generated files or of the error.
+// on the system disk. flag is the user's choice, and want is part of the generated files or of the error. sata is
+// /dev/sda with the WWID naa.1, usb is /dev/sdc, and stick is the boot medium.
 func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
 	installed := with(nvme, infrastructurev1.DiskSystem)
 
@@ -107,11 +109,11 @@ func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
 		flag  map[string]string
 		want  string
 	}{
-		"no second disk":       {disks{installed, stick}, nil, "type: Directory"},
-		"an empty second disk": {disks{installed, sata}, nil, `diskSelector: 'disk.wwid == "naa.1" && !system_disk'`},
-		"a disk with data":     {disks{installed, with(sata, infrastructurev1.DiskData)}, nil, "error: choose the Longhorn disk"},
-		"two more disks":       {disks{installed, sata, usb}, nil, "one of /dev/sda, /dev/sdc, system"},
-		"the system disk":      {disks{installed, sata}, choice(scaffold.SystemDisk), "type: Directory"},
+		"no second disk":       {disks: disks{installed, stick}, want: "type: Directory"},
+		"an empty second disk": {disks: disks{installed, sata}, want: `diskSelector: 'disk.wwid == "naa.1" && !system_disk'`},
+		"a disk with data":     {disks: disks{installed, with(sata, infrastructurev1.DiskData)}, want: "error: choose the Longhorn disk"},
+		"two more disks":       {disks: disks{installed, sata, usb}, want: "one of /dev/sda, /dev/sdc, system"},
+		"the system disk":      {disks: disks{installed, sata}, flag: choice(scaffold.SystemDisk), want: "type: Directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			NewWithT(t).Expect(outcome(scaffold.Options{Longhorn: true, LonghornDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
@@ -125,10 +127,10 @@ func TestDiskWithoutSerialNumberIsSelectedByBusPath(t *testing.T) {
 	const port = "/pci0000:00/0000:00:05.0/virtio2"
 
 	for name, test := range map[string]struct{ version, busPath, other, want string }{
-		"Talos 1.14":    {"v1.14.1", port, "/pci0000:00/0000:00:06.0/virtio3", `disk.bus_path == "` + port + `"`},
-		"Talos 1.13":    {"v1.13.9", port, "", `busPath: "` + port + `"`},
-		"a shared port": {"v1.14.1", port, port, `disk.dev_path == "/dev/vda"`},
-		"no bus":        {"v1.14.1", "/virtual", "", `disk.dev_path == "/dev/vda"`},
+		"Talos 1.14":    {version: "v1.14.1", busPath: port, other: "/pci0000:00/0000:00:06.0/virtio3", want: `disk.bus_path == "` + port + `"`},
+		"Talos 1.13":    {version: "v1.13.9", busPath: port, other: "", want: `busPath: "` + port + `"`},
+		"a shared port": {version: "v1.14.1", busPath: port, other: port, want: `disk.dev_path == "/dev/vda"`},
+		"no bus":        {version: "v1.14.1", busPath: "/virtual", other: "", want: `disk.dev_path == "/dev/vda"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := host(disk{Path: "/dev/vda", Transport: "virtio"}, disk{Path: "/dev/vdb", Transport: "virtio"})
@@ -150,8 +152,8 @@ func TestDisksToBeErasedAreListed(t *testing.T) {
 		want    []string
 	}{
 		"both":                         {nvme, "", []string{nvme.Path, sata.Path}},
-		"free space of a GPT":          {nvme, "gpt", []string{nvme.Path}},
-		"Talos is not installed again": {with(nvme, infrastructurev1.DiskSystem), "", []string{sata.Path}},
+		"free space of a GPT":          {install: nvme, format: "gpt", want: []string{nvme.Path}},
+		"Talos is not installed again": {install: with(nvme, infrastructurev1.DiskSystem), format: "", want: []string{sata.Path}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
@@ -171,6 +173,8 @@ func TestDisksToBeErasedAreListed(t *testing.T) {
 	}
 }
 
+// With two candidates and an Ask function, the user chooses the install disk. The boot medium (stick) is not offered.
+// The generated files must select the answer, sata, by its WWID naa.1.
 func TestUserIsAskedToChooseAmongSeveralInstallDisks(t *testing.T) {
 	g := NewWithT(t)
 
@@ -183,6 +187,10 @@ func TestUserIsAskedToChooseAmongSeveralInstallDisks(t *testing.T) {
 	g.Expect(outcome(scaffold.Options{Ask: ask}, host(nvme, sata, stick))).To(ContainSubstring("naa.1"))
 }
 
+// The generated cluster follows what the hosts booted, such as the Talos version, Secure Boot and the schematic.
+// Options that conflict with the hosts are rejected. Both hosts boot Talos v1.14.1 on metal, and the control-plane host
+// has 192.0.2.11/24 on eno2. v1.14.7 is the default Talos version. want is part of the generated files, or of "error: "
+// and the message.
 func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 	drivers := &bootstrapv1.Schematic{Extensions: []string{"siderolabs/realtek-firmware"}, ExtraKernelArgs: []string{"noapic"}}
 	bootedDrivers := func(h *scaffold.Host) {
@@ -262,11 +270,11 @@ func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 // has the host's address and an address of one of its links. Hosts of different IP families are rejected.
 func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
 	for name, test := range map[string]struct{ address, link, want string }{
-		"the defaults are free":  {address, "192.0.2.11/24", "10.244.0.0/16 10.96.0.0/12"},
-		"in the service default": {"10.100.0.11", "10.100.0.11/24", "10.244.0.0/16 172.29.0.0/16"},
-		"a second link":          {address, "10.244.7.1/24", "172.28.0.0/16 10.96.0.0/12"},
-		"a wide network":         {"10.0.0.11", "10.0.0.11/8", "172.28.0.0/16 172.29.0.0/16"},
-		"IPv6":                   {"2001:db8::11", "2001:db8::11/64", "fc00:db8:10::/56 fc00:db8:20::/112"},
+		"the defaults are free":  {address: address, link: "192.0.2.11/24", want: "10.244.0.0/16 10.96.0.0/12"},
+		"in the service default": {address: "10.100.0.11", link: "10.100.0.11/24", want: "10.244.0.0/16 172.29.0.0/16"},
+		"a second link":          {address: address, link: "10.244.7.1/24", want: "172.28.0.0/16 10.96.0.0/12"},
+		"a wide network":         {address: "10.0.0.11", link: "10.0.0.11/8", want: "172.28.0.0/16 172.29.0.0/16"},
+		"IPv6":                   {address: "2001:db8::11", link: "2001:db8::11/64", want: "fc00:db8:10::/56 fc00:db8:20::/112"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := host(nvme)
@@ -286,6 +294,8 @@ func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
 	NewWithT(t).Expect(outcome(scaffold.Options{}, host(nvme), worker)).To(ContainSubstring("differ in their IP family"))
 }
 
+// A system UUID identifies a host only if it is unique. It is then written to the manifests, even if the other host has
+// a firmware placeholder. If both report the same one, the warning names both hosts and no UUID is written.
 func TestSystemUUIDSharedByTwoHostsIsWarnedAboutAndLeftOutOfManifests(t *testing.T) {
 	g := NewWithT(t)
 	first := host(nvme)
@@ -314,10 +324,10 @@ func TestHostHasOwnObjectsOnlyForWhatValuesCannotExpress(t *testing.T) {
 		own     []string
 		shared  string
 	}{
-		"any disk on Talos 1.14": {"v1.14.1", disks{sata}, nil, "match: $(host.values.disk)"},
-		"serial numbers":         {"v1.13.9", disks{nvme}, nil, "serial: $(host.values.serial)"},
-		"different fields":       {"v1.13.9", disks{sata}, []string{"TalosConfigPatch"}, "name: lab-longhorn"},
-		"a disk for Longhorn":    {"v1.14.1", disks{with(nvme, infrastructurev1.DiskSystem), sata}, []string{"TalosStorage"}, "hostname: $(host.name)"},
+		"any disk on Talos 1.14": {version: "v1.14.1", worker: disks{sata}, shared: "match: $(host.values.disk)"},
+		"serial numbers":         {version: "v1.13.9", worker: disks{nvme}, shared: "serial: $(host.values.serial)"},
+		"different fields":       {version: "v1.13.9", worker: disks{sata}, own: []string{"TalosConfigPatch"}, shared: "name: lab-longhorn"},
+		"a disk for Longhorn":    {version: "v1.14.1", worker: disks{with(nvme, infrastructurev1.DiskSystem), sata}, own: []string{"TalosStorage"}, shared: "hostname: $(host.name)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -62,6 +62,8 @@ func TestBundleSurvivesEncodingAndDecoding(t *testing.T) {
 	check.Equal(t, bundle.Certs, loaded.Certs)
 }
 
+// Decode accepts a bundle as talosctl writes it, even an incomplete one, and rejects any other structure. The error
+// contains want and names the location, but never quotes content such as "hunter2".
 func TestOnlyWellFormedSecretsBundlesAreDecoded(t *testing.T) {
 	t.Parallel()
 
@@ -203,6 +205,9 @@ func mangle(random *rand.Rand, data []byte) []byte {
 	return out
 }
 
+// Check requires every token, CA and key that a control plane needs, in a form that Talos can use. Each case changes a
+// new, complete bundle. want is the error, or empty if the bundle is still valid. authority generates a CA certificate
+// and its key.
 func TestIncompleteSecretsBundleIsRejected(t *testing.T) {
 	t.Parallel()
 

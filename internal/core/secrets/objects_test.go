@@ -38,6 +38,9 @@ func allSecrets(t *testing.T, bundle *secrets.Bundle) []*corev1.Secret {
 	return append(objects, own, issued(t, bundle, year))
 }
 
+// Every Secret of Cluster c has Cluster API's type, the cluster name label and the Cluster as its owner, and the
+// expected name and keys. The bundle's Secret also records the config contract, and the talosconfig's a SHA-256 digest
+// (64 hex digits) of its certificate.
 func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testing.T) {
 	t.Parallel()
 
@@ -83,7 +86,9 @@ func TestClusterSecretsHaveTheNamesKeysAndMetadataThatClusterAPIExpects(t *testi
 	check.Equal(t, []string{"c-ca", "c-etcd", "c-proxy", "c-sa"}, secrets.AuthorityNames("c"))
 }
 
-// Cluster API's helpers generate kubeconfigs from <cluster>-ca, so they must be able to read it with any key type.
+// Cluster API's helpers generate kubeconfigs from <cluster>-ca, so they must be able to decode these Secrets and find a
+// matching key pair. The first four Secrets are the three CAs and the service account key, c-sa, which has a public key
+// instead of a certificate.
 func TestClusterAPICanReadTheCAs(t *testing.T) {
 	t.Parallel()
 
@@ -115,6 +120,8 @@ func TestClusterAPICanReadTheCAs(t *testing.T) {
 	}
 }
 
+// FromSecret reads back the bundle and the pinned config contract that BundleSecret stored. The contract is optional. A
+// Secret without a readable bundle, or with an unknown contract, is rejected with an error that starts with want.
 func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 	t.Parallel()
 
@@ -161,6 +168,9 @@ func TestInvalidBundleSecretsAreRejected(t *testing.T) {
 	}
 }
 
+// A user supplies the Kubernetes CA, the etcd CA and the service account key as Secrets of cluster c. Adopt returns a
+// valid bundle with those three and the remaining generated keys, and leaves its input unchanged. authority generates a
+// CA certificate and its key.
 func TestAdoptImportsSuppliedCAs(t *testing.T) {
 	t.Parallel()
 

@@ -18,7 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// An API error can quote the Secret in any form, so its text is dropped and only its type is kept.
+// An API error can quote the Secret in any form, so RedactAPIError replaces its text with want. The result must still
+// satisfy the case's predicate (is), and must not contain even half of the secret value. Connection errors and timeouts
+// keep their text.
 func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 	const value = "hunter2-hunter2"
 
@@ -32,29 +34,29 @@ func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 		want string
 		is   func(error) bool
 	}{
-		"a policy": {detailed, "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", apierrors.IsForbidden},
-		"wrapped":  {fmt.Errorf("%s: %w", value, detailed), "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", apierrors.IsForbidden},
+		"a policy": {err: detailed, want: "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", is: apierrors.IsForbidden},
+		"wrapped":  {err: fmt.Errorf("%s: %w", value, detailed), want: "Forbidden by a quota, an admission policy or missing RBAC permissions; the response text is omitted because it may quote the Secret", is: apierrors.IsForbidden},
 		"webhook with a custom reason": {
-			of(metav1.Status{Status: metav1.StatusFailure, Code: 418, Reason: value, Message: value}),
-			"code 418; the response text is omitted because it may quote the Secret", func(error) bool { return true },
+			err:  of(metav1.Status{Status: metav1.StatusFailure, Code: 418, Reason: value, Message: value}),
+			want: "code 418; the response text is omitted because it may quote the Secret", is: func(error) bool { return true },
 		},
-		"a conflict": {apierrors.NewConflict(resource, value, errors.New(value)), "Conflict: it was modified concurrently", apierrors.IsConflict},
-		"gone":       {apierrors.NewNotFound(resource, value), "NotFound: it does not exist", apierrors.IsNotFound},
+		"a conflict": {err: apierrors.NewConflict(resource, value, errors.New(value)), want: "Conflict: it was modified concurrently", is: apierrors.IsConflict},
+		"gone":       {err: apierrors.NewNotFound(resource, value), want: "NotFound: it does not exist", is: apierrors.IsNotFound},
 		"retry-after": {
-			apierrors.NewServerTimeout(resource, value, 7), "ServerTimeout; the response text is omitted because it may quote the Secret",
-			func(err error) bool { seconds, ok := apierrors.SuggestsClientDelay(err); return ok && seconds == 7 },
+			err: apierrors.NewServerTimeout(resource, value, 7), want: "ServerTimeout; the response text is omitted because it may quote the Secret",
+			is: func(err error) bool { seconds, ok := apierrors.SuggestsClientDelay(err); return ok && seconds == 7 },
 		},
 		"connection error": {
-			&url.Error{Op: "Post", URL: "https://127.0.0.1", Err: errors.New("connection refused")}, `Post "https://127.0.0.1": connection refused`,
-			func(error) bool { return true },
+			err: &url.Error{Op: "Post", URL: "https://127.0.0.1", Err: errors.New("connection refused")}, want: `Post "https://127.0.0.1": connection refused`,
+			is: func(error) bool { return true },
 		},
 		"timeout": {
-			fmt.Errorf("wait: %w", context.DeadlineExceeded), "wait: context deadline exceeded",
-			func(err error) bool { return errors.Is(err, context.DeadlineExceeded) },
+			err: fmt.Errorf("wait: %w", context.DeadlineExceeded), want: "wait: context deadline exceeded",
+			is: func(err error) bool { return errors.Is(err, context.DeadlineExceeded) },
 		},
 		"not an API error": {
-			errors.New("invalid character in " + value), "unexpected response; the response text is omitted because it may quote the Secret",
-			func(error) bool { return true },
+			err: errors.New("invalid character in " + value), want: "unexpected response; the response text is omitted because it may quote the Secret",
+			is: func(error) bool { return true },
 		},
 	}
 
@@ -76,7 +78,9 @@ func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 	check.NoError(t, secrets.RedactAPIError(nil))
 }
 
-// A webhook's denial counts as a rejection whatever its code. Transient errors and conflicts do not.
+// IsRefusal is true (want) if the API server or a webhook rejected a write, whatever the code, and false for transient
+// errors and conflicts. AnswerOf summarizes the response without its text. Both must give the same result after
+// RedactAPIError.
 func TestRejectionsAreDistinguishedFromTransientErrors(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	of := func(code int32, reason metav1.StatusReason) error {
@@ -93,20 +97,20 @@ func TestRejectionsAreDistinguishedFromTransientErrors(t *testing.T) {
 		"too large":                                {of(413, metav1.StatusReasonRequestEntityTooLarge), true, "RequestEntityTooLarge"},
 		"a reason alone":                           {of(0, metav1.StatusReasonForbidden), true, "Forbidden"},
 		"webhook denial":                           {of(400, ""), true, "code 400"},
-		"webhook denial with a reason":             {of(400, metav1.StatusReasonBadRequest), true, "BadRequest"},
-		"webhook with a custom reason":             {of(400, "hunter2"), true, "code 400"},
-		"a webhook with a code of its own":         {of(418, ""), true, "code 418"},
-		"a webhook that is asked for another form": {of(406, metav1.StatusReasonNotAcceptable), true, "NotAcceptable"},
+		"webhook denial with a reason":             {err: of(400, metav1.StatusReasonBadRequest), want: true, answer: "BadRequest"},
+		"webhook with a custom reason":             {err: of(400, "hunter2"), want: true, answer: "code 400"},
+		"a webhook with a code of its own":         {err: of(418, ""), want: true, answer: "code 418"},
+		"a webhook that is asked for another form": {err: of(406, metav1.StatusReasonNotAcceptable), want: true, answer: "NotAcceptable"},
 		"expired token":                            {of(401, metav1.StatusReasonUnauthorized), false, "Unauthorized"},
 		"gone":                                     {of(404, metav1.StatusReasonNotFound), false, "NotFound"},
 		"already exists":                           {of(409, metav1.StatusReasonAlreadyExists), false, "AlreadyExists"},
 		"changed":                                  {of(409, metav1.StatusReasonConflict), false, "Conflict"},
 		"timeout":                                  {of(408, metav1.StatusReasonTimeout), false, "Timeout"},
 		"too many requests":                        {of(429, metav1.StatusReasonTooManyRequests), false, "TooManyRequests"},
-		"a webhook that is down":                   {of(500, metav1.StatusReasonInternalError), false, "InternalError"},
-		"an API server that is down":               {of(503, metav1.StatusReasonServiceUnavailable), false, "ServiceUnavailable"},
+		"a webhook that is down":                   {err: of(500, metav1.StatusReasonInternalError), want: false, answer: "InternalError"},
+		"an API server that is down":               {err: of(503, metav1.StatusReasonServiceUnavailable), want: false, answer: "ServiceUnavailable"},
 		"no response":                              {errors.New("dial: hunter2"), false, "no usable response"},
-		"non-API error that wraps a status":        {fmt.Errorf("hunter2: %w", of(400, "")), true, "code 400"},
+		"non-API error that wraps a status":        {err: fmt.Errorf("hunter2: %w", of(400, "")), want: true, answer: "code 400"},
 	}
 
 	for name, test := range tests {

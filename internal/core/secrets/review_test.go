@@ -56,6 +56,10 @@ const (
 	clockSkew = 5 * time.Minute
 )
 
+// A talosconfig is renewed at half of its lifetime, on request, if it is empty, or if Ichor issued it from another CA.
+// One that the user wrote and that is not an admin config of this cluster is reported as Foreign, and left unchanged.
+// issued is a Secret from Ichor, and written one from elsewhere. after is the time since birth, when the bundle and all
+// certificates were created.
 func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 	t.Parallel()
 

@@ -55,6 +55,9 @@ func certificateOf(t *testing.T, talosconfig []byte) *x509.Certificate {
 	return certificate
 }
 
+// The talosconfig helper issues one for cluster c with two endpoints, at the fixed time 2026-03-01T12:00:00Z. It must
+// have a single, current context with those endpoints, the Talos CA, and an os:admin certificate that is valid for the
+// requested year.
 func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	t.Parallel()
 
@@ -77,8 +80,9 @@ func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	check.Equal(t, []string{"2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z", "os:admin"}, got)
 }
 
-// A talosconfig's client certificate is backdated by a few minutes, but never to before its CA became valid, because it
-// would not be trusted then.
+// A talosconfig's client certificate is backdated by five minutes, but never to before its CA became valid, because it
+// would not be trusted then. The CA is valid from birth, 2026-03-01T12:00:00Z. begin and end are the validity of a
+// one-year certificate that is issued at now.
 func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 	t.Parallel()
 
@@ -88,9 +92,9 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 		now        time.Time
 		begin, end string
 	}{
-		"later":                  {birth.AddDate(0, 1, 0), "2026-04-01T11:55:00Z", "2027-04-01T12:00:00Z"},
-		"right after":            {birth.Add(time.Minute), "2026-03-01T12:00:00Z", "2027-03-01T12:01:00Z"},
-		"a clock that is behind": {birth.AddDate(-2, 0, 0), "2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z"},
+		"later":                  {now: birth.AddDate(0, 1, 0), begin: "2026-04-01T11:55:00Z", end: "2027-04-01T12:00:00Z"},
+		"right after":            {now: birth.Add(time.Minute), begin: "2026-03-01T12:00:00Z", end: "2027-03-01T12:01:00Z"},
+		"a clock that is behind": {now: birth.AddDate(-2, 0, 0), begin: "2026-03-01T12:00:00Z", end: "2027-03-01T12:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data, err := secrets.Talosconfig(bundle, "c", nil, year, test.now)
@@ -103,7 +107,8 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 	}
 }
 
-// secrets.Pending lists the bundle's CAs that are not valid yet, and returns the time from which all of them are.
+// Pending lists the bundle's CAs that are not valid yet, and returns the time from which all of them are. The CAs of a
+// new bundle are valid from birth.
 func TestCAsThatAreNotYetValidAreReported(t *testing.T) {
 	t.Parallel()
 

@@ -9,6 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Longhorn's default-disks-config annotation must be a JSON list of disks that Longhorn accepts, with distinct names
+// and paths, and at most one disk on each Talos user volume. wantErr is part of the error, or empty if the value is
+// valid.
 func TestDisksAnnotationIsValidated(t *testing.T) {
 	t.Parallel()
 
@@ -65,6 +68,8 @@ func TestNodeTagsAnnotationIsValidated(t *testing.T) {
 	}
 }
 
+// Longhorn silently ignores unknown fields in its disks annotation, so each is listed, with a suggestion if a known
+// field is similar. Like Longhorn's JSON decoder, the check ignores case.
 func TestUnknownDiskFieldsAreListed(t *testing.T) {
 	t.Parallel()
 

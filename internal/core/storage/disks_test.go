@@ -23,27 +23,27 @@ func TestInvalidAdditionalDisksAndGrowthAreRejected(t *testing.T) {
 		change func(*spec)
 		field  string
 	}{
-		"valid for V2":     {func(s *spec) { s.Preset = bootstrapv1.StoragePresetLonghornV2 }, ""},
-		"the longest name": {func(s *spec) { s.AdditionalDisks[0].Name = strings.Repeat("a", 25) }, ""},
-		"a longer name":    {func(s *spec) { s.AdditionalDisks[0].Name = strings.Repeat("a", 26) }, second + "name"},
-		"a repeated name":  {func(s *spec) { s.AdditionalDisks = append(s.AdditionalDisks, s.AdditionalDisks[0]) }, "spec.additionalDisks[1].name"},
-		"a directory": {func(s *spec) {
+		"valid for V2":     {change: func(s *spec) { s.Preset = bootstrapv1.StoragePresetLonghornV2 }, field: ""},
+		"the longest name": {change: func(s *spec) { s.AdditionalDisks[0].Name = strings.Repeat("a", 25) }, field: ""},
+		"a longer name":    {change: func(s *spec) { s.AdditionalDisks[0].Name = strings.Repeat("a", 26) }, field: second + "name"},
+		"a repeated name":  {change: func(s *spec) { s.AdditionalDisks = append(s.AdditionalDisks, s.AdditionalDisks[0]) }, field: "spec.additionalDisks[1].name"},
+		"a directory": {change: func(s *spec) {
 			s.AdditionalDisks[0].Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDirectory}
-		}, second + "volume.type"},
-		"a tag":           {func(s *spec) { s.AdditionalDisks[0].DiskTags = []string{"a b"} }, second + "diskTags[0]"},
-		"a reservation":   {func(s *spec) { s.AdditionalDisks[0].StorageReserved = quantity("1Ti") }, second + "storageReserved"},
-		"beside Existing": {func(s *spec) { s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeExisting} }, "spec.volume.type"},
-		"growth to a share": {func(s *spec) {
+		}, field: second + "volume.type"},
+		"a tag":           {change: func(s *spec) { s.AdditionalDisks[0].DiskTags = []string{"a b"} }, field: second + "diskTags[0]"},
+		"a reservation":   {change: func(s *spec) { s.AdditionalDisks[0].StorageReserved = quantity("1Ti") }, field: second + "storageReserved"},
+		"beside Existing": {change: func(s *spec) { s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeExisting} }, field: "spec.volume.type"},
+		"growth to a share": {change: func(s *spec) {
 			s.Volume.Grow = bootstrapv1.Enabled
 			s.Volume.MaxSize = "95%"
-		}, "spec.volume.maxSize"},
-		"growth of a V2 disk": {func(s *spec) {
+		}, field: "spec.volume.maxSize"},
+		"growth of a V2 disk": {change: func(s *spec) {
 			s.Volume.Grow = bootstrapv1.Enabled
 			s.Preset = bootstrapv1.StoragePresetLonghornV2
-		}, "spec.volume.grow"},
-		"growth of a directory": {func(s *spec) {
+		}, field: "spec.volume.grow"},
+		"growth of a directory": {change: func(s *spec) {
 			s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDirectory, Grow: bootstrapv1.Enabled}
-		}, "spec.volume.grow"},
+		}, field: "spec.volume.grow"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: "100GiB"}

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Longhorn needs the extensions iscsi-tools and util-linux-tools, which Talos advertises as Node labels. Each case maps
+// the installed extensions to the expected problem.
 func TestMissingTalosExtensionsThatLonghornNeedsAreReported(t *testing.T) {
 	for installed, want := range map[string]string{
 		"iscsi-tools util-linux-tools": "",

@@ -84,6 +84,8 @@ var prepared = map[string]bootstrapv1.TalosStorageSpec{
 	},
 }
 
+// prepared holds sample TalosStorage specs. For each of them and each contract, the generated documents, labels and
+// annotations must match a golden file, so that every change to a node's config is reviewed.
 func TestGeneratedStorageConfigMatchesGoldenFiles(t *testing.T) {
 	t.Parallel()
 
@@ -214,6 +216,8 @@ func TestStorageConfigDoesNotDependOnTheOrderOfTags(t *testing.T) {
 	check.Equal(t, describe(t, one), describe(t, other))
 }
 
+// Longhorn treats a reservation of 0 as unset, and then reserves 30%. A storageReserved of 0 therefore renders like
+// none, with a warning that suggests 1 byte, which renders as written.
 func TestZeroStorageReservedRendersAsUnsetWithAWarning(t *testing.T) {
 	t.Parallel()
 

@@ -23,7 +23,7 @@ const (
 )
 
 // Validating a worst-case patch allocates a bounded amount of memory, because validation checks sizes and counts first
-// and stops after a limited number of errors.
+// and stops after a limited number of errors. hostile.Specs has patches that are built to be expensive.
 func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 	specs := hostile.Specs()
 

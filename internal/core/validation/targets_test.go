@@ -10,6 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A selector with more than 64 requirements or 256 values gets one error about its size. Its entries, which all have an
+// invalid space here, are not validated, so that the work stays bounded.
 func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
 	labels := make([]string, 65)
 	values := make([]string, 257)
@@ -34,7 +36,7 @@ func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			report := look(t, "TalosConfigPatch", "{layer: Cluster, clusterSelector: "+test.selector+", deletions: [{kind: Config, path: /machine/sysctls}]}")
+			report := validateSpec(t, "TalosConfigPatch", "{layer: Cluster, clusterSelector: "+test.selector+", deletions: [{kind: Config, path: /machine/sysctls}]}")
 
 			var got []string
 			for _, fault := range report.Faults {
@@ -45,9 +47,10 @@ func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
 		})
 	}
 
+	// At the limit of 64, the labels are validated.
 	allowed := "{matchLabels: {" + strings.Join(labels[:64], ", ") + "}}"
 
-	report := look(t, "TalosConfigPatch", "{layer: Cluster, clusterSelector: "+allowed+", deletions: [{kind: Config, path: /machine/sysctls}]}")
+	report := validateSpec(t, "TalosConfigPatch", "{layer: Cluster, clusterSelector: "+allowed+", deletions: [{kind: Config, path: /machine/sysctls}]}")
 	if len(report.Faults) != 1 || !strings.Contains(report.Faults[0].Message, "a valid label must") {
 		t.Errorf("the labels are not looked at: %+v", report.Faults)
 	}

@@ -26,8 +26,8 @@ func decoded[T any](t *testing.T, spec string) *T {
 	return object
 }
 
-// look decodes an object of the given kind and validates it.
-func look(t *testing.T, kind, spec string) validation.Report {
+// validateSpec decodes an object of the given kind and validates it.
+func validateSpec(t *testing.T, kind, spec string) validation.Report {
 	t.Helper()
 
 	switch kind {
@@ -71,8 +71,9 @@ func checkPrefixes(t *testing.T, want, got []string) {
 	check.Equal(t, want, got)
 }
 
-// Validation reports every error in an object, in order and with its field path. The expected messages are worded as
-// users see them from the API server.
+// Validation reports every error in an object, sorted by field path and worded as users see it from the API server.
+// Each case has a kind, a spec, and the start of each expected error. No error may quote the password in a URL.
+// takenFromNowhere is the rejection of a cluster's own Secret.
 func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 	t.Parallel()
 
@@ -240,7 +241,7 @@ func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			got := faultsOf(look(t, test.kind, test.spec))
+			got := faultsOf(validateSpec(t, test.kind, test.spec))
 			checkPrefixes(t, test.want, got)
 
 			if strings.Contains(strings.Join(got, "\n"), "u:pw") {
@@ -250,6 +251,8 @@ func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 	}
 }
 
+// A setting that is valid but probably a mistake is admitted with a warning. Each case has a kind, the spec of an
+// object named x, and the start of each expected warning. No warning may quote a secret.
 func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 	t.Parallel()
 
@@ -297,7 +300,7 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			report := look(t, test.kind, test.spec)
+			report := validateSpec(t, test.kind, test.spec)
 			if len(report.Faults) > 0 {
 				t.Errorf("refused: %v", report.Faults)
 			}
@@ -313,24 +316,24 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 }
 
 // A machine's Secret is named after its TalosConfig, so the names of cluster-wide Secrets are reserved, whether or not
-// the cluster exists.
+// the cluster exists. want is the Cluster that would own a Secret of that name, or empty if the name is allowed.
 func TestReservedSecretNamesAreRejected(t *testing.T) {
 	tests := map[string]struct {
 		name string
 		want string
 	}{
 		"bundle":                       {"a-talos", "a"},
-		"talosconfig":                  {"a-talosconfig", "a"},
+		"talosconfig":                  {name: "a-talosconfig", want: "a"},
 		"authority":                    {"a-ca", "a"},
 		"etcd's":                       {"a-etcd", "a"},
-		"etcd's, for an outer cluster": {"a-apiserver-etcd-client", "a"},
-		"front proxy's":                {"a-b-proxy", "a-b"},
-		"key of service accounts":      {"a-sa", "a"},
-		"kubeconfig":                   {"a-kubeconfig", "a"},
-		"as MachineSets name them":     {"a-md-0-x7f2k-ckz9p", ""},
-		"without a cluster":            {"-ca", ""},
+		"etcd's, for an outer cluster": {name: "a-apiserver-etcd-client", want: "a"},
+		"front proxy's":                {name: "a-b-proxy", want: "a-b"},
+		"key of service accounts":      {name: "a-sa", want: "a"},
+		"kubeconfig":                   {name: "a-kubeconfig", want: "a"},
+		"as MachineSets name them":     {name: "a-md-0-x7f2k-ckz9p", want: ""},
+		"without a cluster":            {name: "-ca", want: ""},
 		"no suffix":                    {"aca", ""},
-		"in the middle":                {"a-ca-1", ""},
+		"in the middle":                {name: "a-ca-1", want: ""},
 	}
 
 	for name, test := range tests {

@@ -148,6 +148,8 @@ func TestContractsAreOrderedByMinor(t *testing.T) {
 	}
 }
 
+// A contract maps to the first release of its minor version. One that is older than every supported Talos, such as
+// v1.5, maps to the oldest supported release, v1.12.0.
 func TestContractMapsToItsFirstSupportedTalos(t *testing.T) {
 	t.Parallel()
 
@@ -155,6 +157,7 @@ func TestContractMapsToItsFirstSupportedTalos(t *testing.T) {
 	check.Equal(t, []string{"v1.14.0", "v1.12.0", "v1.12.0", ""}, got)
 }
 
+// Machinery treats a nil contract as its newest one, so converting an unset contract must panic instead.
 func TestUnsetContractDoesNotConvertToAMachineryContract(t *testing.T) {
 	t.Parallel()
 

@@ -10,6 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// FirstSupported returns the first Talos version that has a kind, or the field at a pointer within it. Anything older
+// than the oldest supported version reports v1.12. An empty want expects an unknown kind.
 func TestFieldMapsToTheTalosReleaseThatIntroducedIt(t *testing.T) {
 	t.Parallel()
 
@@ -105,6 +107,8 @@ func TestFieldsTooNewForTheTalosVersionAreRejected(t *testing.T) {
 	}
 }
 
+// The whole /scrub section is new in Talos v1.14. The error for a field within it names that section, the kind, the
+// version that added it, and the machine's version.
 func TestTooNewErrorNamesTheField(t *testing.T) {
 	t.Parallel()
 

@@ -24,12 +24,12 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 		minor int
 		want  string
 	}{
-		{"v1.12.0", 5, ""},
-		{"v1.13.4", 6, ""},
-		{"v1.13.4", 7, "is etcd 3.7, which does not start with the flags that Talos v1.13.4 passes: omit image, or use etcd 3.6"},
-		{"v1.14.1", 5, "is etcd 3.5, which does not start with the flags that Talos v1.14.1 passes: omit image, or use etcd 3.6 or 3.7"},
-		{"v1.14.1", 6, ""},
-		{"v1.14.1", 7, ""},
+		{talos: "v1.12.0", minor: 5, want: ""},
+		{talos: "v1.13.4", minor: 6, want: ""},
+		{talos: "v1.13.4", minor: 7, want: "is etcd 3.7, which does not start with the flags that Talos v1.13.4 passes: omit image, or use etcd 3.6"},
+		{talos: "v1.14.1", minor: 5, want: "is etcd 3.5, which does not start with the flags that Talos v1.14.1 passes: omit image, or use etcd 3.6 or 3.7"},
+		{talos: "v1.14.1", minor: 6, want: ""},
+		{talos: "v1.14.1", minor: 7, want: ""},
 	} {
 		t.Run(tc.talos, func(t *testing.T) {
 			check.Error(t, version.CheckEtcd(mustTalos(t, tc.talos), tc.minor), tc.want)

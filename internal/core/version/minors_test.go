@@ -28,6 +28,8 @@ func missingFacts(row facts) (missing []string) {
 	return missing
 }
 
+// minors.go has a row of facts, such as the etcd version and the Kubernetes range, for each known Talos minor version.
+// No row or field may be missing when a version is added.
 func TestEveryTalosMinorStatesEveryFact(t *testing.T) {
 	check.EqualIn(t, "rows in minors.go", len(Minors()), len(minors))
 
@@ -46,6 +48,8 @@ func TestEmptyRowLacksEveryFact(t *testing.T) {
 	g.Expect(missingFacts(facts{})).To(HaveEach(MatchRegexp(`^\w+: .+`)), "each fact needs a find tag")
 }
 
+// Ichor's tables of Talos versions must agree with the machinery module that it is built with: the newest contract, the
+// etcd version and the default image tags. After an update of that module, the failures say which table to edit.
 func TestNewestRowMatchesMachinery(t *testing.T) {
 	g := NewWithT(t)
 	newest := Newest().Talos()
@@ -74,6 +78,8 @@ func TestEveryMinorVersionOnTheWayHasAnIntermediateRelease(t *testing.T) {
 	}
 }
 
+// A field that was backported is supported from a particular patch release of each minor version. This OOMConfig field
+// came with v1.12.9 and v1.13.4, where "<nil>" means no error. A list as the value of an argument came with v1.13.6.
 func TestBackportedFieldNeedsTheTalosPatchReleaseThatAddedIt(t *testing.T) {
 	t.Parallel()
 
@@ -92,6 +98,8 @@ func TestBackportedFieldNeedsTheTalosPatchReleaseThatAddedIt(t *testing.T) {
 	}
 }
 
+// For each supported Talos minor version, Ichor's range of Kubernetes versions (runs) must agree with machinery's
+// compatibility check, for Kubernetes 1.25 to 1.44.
 func TestKubernetesRangesMatchMachinery(t *testing.T) {
 	g := NewWithT(t)
 
@@ -109,6 +117,8 @@ func TestKubernetesRangesMatchMachinery(t *testing.T) {
 	}
 }
 
+// The table of Talos releases must be in ascending order. If a row has an etcd image tag, it must be of the etcd
+// version that minors.go records for that Talos minor version.
 func TestReleasesAreInOrderAndTheirEtcdIsThatOfTheirMinor(t *testing.T) {
 	g := NewWithT(t)
 
@@ -119,6 +129,9 @@ func TestReleasesAreInOrderAndTheirEtcdIsThatOfTheirMinor(t *testing.T) {
 	}
 }
 
+// Default images differ even between patch releases, so ImagesOf returns the five of a release only if it is in the
+// table, and none otherwise. ImagesIn picks them from a list of references instead: it recognizes etcd in another
+// registry, and skips other images and those without a tag.
 func TestImagesOfAnUnknownReleaseAreNotGuessed(t *testing.T) {
 	g := NewWithT(t)
 
@@ -130,6 +143,8 @@ func TestImagesOfAnUnknownReleaseAreNotGuessed(t *testing.T) {
 	g.Expect(ImagesIn(listed)).To(Equal(Images{EtcdImage: listed[1]}))
 }
 
+// Ichor knows Talos 1.15, but its machinery has no contract of that version. Such a node uses the newest contract, and
+// an upgrade to it passes the etcd check.
 func TestNodeMayBeNewerThanEveryContract(t *testing.T) {
 	g := NewWithT(t)
 

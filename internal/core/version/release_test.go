@@ -19,6 +19,8 @@ func mustKubernetes(t *testing.T, s string) version.Kubernetes {
 	return kubernetes
 }
 
+// A Talos version must be complete, begin with v, and be of a minor version that Ichor supports. An accepted version
+// maps to contract, which for v1.15 is v1.14, the newest. want is the error otherwise.
 func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 	t.Parallel()
 

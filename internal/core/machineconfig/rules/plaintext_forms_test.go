@@ -65,8 +65,9 @@ pod: {spec: {containers: [{name: main-key, env: [{name: DB_PASSWORD, value: s3cr
 	check.Equal(t, want, got)
 }
 
-// A variable's name suggests a secret if it ends in a word such as KEY, PASS or TOKEN. Words that only contain those
-// letters, and names such as CREDENTIALS_FILE, do not. Admission warnings and the convert command share this check.
+// A variable's name suggests a secret (true) if it has or ends in a word such as KEY, PASS or TOKEN. Words that only
+// contain those letters, and names such as CREDENTIALS_FILE, do not. Admission warnings and the convert command share
+// this check.
 func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 	t.Parallel()
 

@@ -120,8 +120,9 @@ func (c cases) run(t *testing.T, question func(storage.System, storage.Request) 
 	}
 }
 
-// Nodes 0 to 3 run the OSD of their number, 0 to 2 the monitors a to c, and 4 the operator. "osd-down" lacks osd.3, and
-// "monitor-down" mon.c.
+// A node with Ceph daemons may reboot only if the others are up, no data is being recovered, and Ceph stays available
+// without it. Each case replays a recording of Ceph, in which nodes 0 to 3 run the OSD of their number, and
+// nodes 0 to 2 the monitors a to c. Node 4 runs the operator. "osd-down" lacks osd.3, and "monitor-down" mon.c.
 func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 	otherDaemonsRemoved := withoutObjects("rook-ceph-osd-1", "rook-ceph-osd-2", "rook-ceph-osd-3", "rook-ceph-mon-b", "rook-ceph-mon-c")
 
@@ -150,6 +151,9 @@ func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 	}.run(t, storage.System.Reboot)
 }
 
+// Without a current, readable response from Ceph, a reboot is neither allowed nor blocked: the verdict is unknown. Each
+// case replays a recording of Ceph's responses. statusWith replaces text in the status, answers replaces a command's
+// output, and justAfter sets the clock to just after a recorded change.
 func TestRebootVerdictIsUnknownIfCephsResponseIsStaleOrMissing(t *testing.T) {
 	cases{
 		"an OSD has just started": {recording: "healthy", node: "node-0", given: given{justAfter(recordedOSDUpSince)}, want: unknown, message: "just changed"},
@@ -164,8 +168,9 @@ func TestRebootVerdictIsUnknownIfCephsResponseIsStaleOrMissing(t *testing.T) {
 	}.run(t, storage.System.Reboot)
 }
 
-// Node 0 runs osd.0 and mon.a. The recording "osd-down" lacks osd.3, "monitor-down" lacks mon.c, and in "moving" data
-// is being recovered.
+// An urgent reboot (Repair) does not wait for recovery. It is blocked only if Ceph would become unavailable without the
+// node's running daemons, here osd.0 and mon.a. The recording "osd-down" lacks osd.3, "monitor-down" lacks mon.c, and
+// in "moving" data is being recovered.
 func TestUrgentRebootIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
 	cases{
 		"recovering":            {recording: "moving", node: "node-0", want: allowed},
@@ -202,6 +207,8 @@ func TestNodeIsDeletedOrErasedOnlyOnceItsOSDsAreEmptyOrGivenUpAndTheMonitorsKeep
 	}.run(t, storage.System.Delete)
 }
 
+// If the machine no longer exists (Gone), waiting cannot save its data. Its deletion is allowed even though Ceph still
+// counts on its OSD, or has no other host for that data.
 func TestCephDoesNotBlockTheDeletionOfADestroyedMachine(t *testing.T) {
 	gone := func(f *fixture) { f.request.Gone = true }
 
@@ -211,6 +218,8 @@ func TestCephDoesNotBlockTheDeletionOfADestroyedMachine(t *testing.T) {
 	}.run(t, storage.System.Delete)
 }
 
+// After one Ceph command times out, the verdicts for all further nodes are unknown without another command, so that a
+// hanging Ceph costs only one timeout.
 func TestCephIsNotQueriedAgainAfterATimeout(t *testing.T) {
 	f := replay(t, "no-manager") // the third command times out
 	system := ceph.New(f, f.now)
@@ -222,6 +231,8 @@ func TestCephIsNotQueriedAgainAfterATimeout(t *testing.T) {
 	check.EqualIn(t, "commands: none follows the one that timed out", 3, f.commands)
 }
 
+// AtStake describes the data that depends on Ceph, for a warning. It names Ceph's namespace and the claims of its
+// volumes, and runs no Ceph command.
 func TestWarningNamesTheClaimsOnCeph(t *testing.T) {
 	f := replay(t, "healthy")
 	volume, _ := storagetest.LocalVolume("db", "")

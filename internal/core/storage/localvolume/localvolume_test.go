@@ -61,7 +61,10 @@ func (f *fixture) ownedBy(kind string) {
 	f.claim.OwnerReferences = []metav1.OwnerReference{{Kind: kind, Controller: new(true)}}
 }
 
-// Unless a case says otherwise, node a is deleted, and has the local volume pv-db of the claim db.
+// A node's deletion is blocked by a volume that is still claimed or retained and whose data may be on that node.
+// Network volumes, and those that another storage check covers, do not count. None blocks a reboot with these settings.
+// The cases are grouped by the expected result, and edit a fixture in which node a is deleted and has the local volume
+// pv-db of the claim db. csi takes a driver, then the key and values of the volume's node affinity.
 func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotAnAllowedReboot(t *testing.T) {
 	for want, changes := range map[storage.Result]map[string]func(*fixture){
 		storage.ResultBlocked: {
@@ -127,6 +130,8 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotAnAllowedReboot(t *test
 	}
 }
 
+// The fixture's node has a claimed local volume, so it may not be erased. The remedy in the message (the key) differs
+// if that volume is released but retained, or is replicated by LINSTOR.
 func TestBlockedErasureNamesTheRemedyForItsKindOfVolume(t *testing.T) {
 	for want, change := range map[string]func(*fixture){
 		"move the data and delete the claim":         func(*fixture) {},

@@ -15,8 +15,10 @@ var (
 	noOtherCopy      = blocked(storage.ReasonNoHealthyReplicaElsewhere).notEvictable()
 )
 
-// The nodes are a, b and c, and the delete strategy is Evict, the default. volumeOn("a b") is a detached volume that
-// wants and has two replicas, each on its own node. An evictable verdict blocks only until Longhorn has moved the data.
+// With the default strategy, Evict, a node is deleted only once its replicas have moved. An evictable verdict blocks
+// only until Longhorn has moved the data, and a notEvictable one means that an eviction cannot succeed. The verdict is
+// for node a, of the nodes a, b and c. volumeOn adds the detached volume "data" with a healthy replica on each listed
+// node. reporting expects a text in the message or a warning.
 func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	stranded := blocked(storage.ReasonReplicaStranded).notEvictable()
 	rebuilds := blocked(storage.ReasonWaitingForRebuild).evictable()
@@ -94,8 +96,10 @@ func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing
 	})
 }
 
-// Nothing is evicted under strategy WaitHealthy, which needs as many replicas as a reboot, or from a node that is down,
-// which needs one.
+// Nothing is evicted under the strategy WaitHealthy, or from a node that is down. The deletion then needs healthy
+// replicas on other nodes: as many as a reboot under WaitHealthy, and one for a node that is down, unless the user
+// accepts the loss. The verdict is for node a, of the nodes a, b and c. volumeOn adds the detached volume "data" with a
+// healthy replica on each listed node.
 func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 	degraded := blocked(storage.ReasonVolumeDegraded).notEvictable()
 

@@ -369,7 +369,8 @@ func (q *sequence) step() {
 }
 
 // A user wipes, swaps and pulls disks and deletes Machines at random. No deletion or reset that Ichor performs, permits
-// or advises may destroy the last current copy of a volume.
+// or advises may destroy the last current copy of a volume. step runs one event on a simulated cluster, and fails the
+// test if that happens. The counts show that each kind of action occurred often enough.
 func TestRandomDiskChangesNeverCostALastCopy(t *testing.T) {
 	counts := map[string]int{}
 

@@ -45,6 +45,10 @@ func (o outcome) endsByItself() outcome {
 	return o
 }
 
+// Each case permits the reboot of node a, or its deletion if deletes is set. KeepsPods must be true (keeps) if Longhorn
+// would never let the drain evict its instance manager, so that the drain does not wait forever. volumeOn adds the
+// detached volume "data" with a healthy replica on each listed node. attachedBy takes the type of the attachment ticket
+// and its node.
 func TestPermittedDrainLeavesTheInstanceManagersThatLonghornNeverReleases(t *testing.T) {
 	const evict = "block-for-eviction"
 
@@ -87,6 +91,10 @@ func TestPermittedDrainLeavesTheInstanceManagersThatLonghornNeverReleases(t *tes
 	}
 }
 
+// If Longhorn would hold the drain of a node, because of an attachment or a last replica, the operation is blocked
+// before the node is cordoned. The verdict either ends by itself, or needs the user and gives the command that resolves
+// it. The verdict is for node a, of the nodes a, b and c. volumeOn adds the detached volume "data" with a healthy
+// replica on each listed node.
 func TestDrainThatCannotEndIsBlockedBeforeTheCordon(t *testing.T) {
 	const (
 		patch  = "kubectl -n longhorn-system patch "
@@ -139,6 +147,8 @@ func TestDrainThatCannotEndIsBlockedBeforeTheCordon(t *testing.T) {
 	})
 }
 
+// Two volumes block the reboot of node a. The expansion of "busy" ends by itself, but "single" has its only replica
+// there and needs the user, so the message lists it first.
 func TestMessageStartsWithTheVolumesThatNeedTheUser(t *testing.T) {
 	c := given{volume("busy", "a b c"), expanding, volume("single", "a")}.build()
 	check.Contains(t, c.state().Reboot(c.request).Message(), "2 volumes block node a: single:")

@@ -25,7 +25,9 @@ var (
 	waitUntilKnown = storage.DeletionDecision{Action: storage.ActionWait, Reason: controlplanev1.StorageUnknownReason}
 )
 
-// The limit is one node with data, unless a case raises it. A deletion that yields gives up its entry in the disruption lease.
+// Only one node with data may be disrupted at a time, unless a case raises the limit. A deletion must acquire an entry
+// in the disruption lease before it evicts replicas, and otherwise queues. One that cannot proceed does not hold up the
+// others, and gives up its entry (yields). want has the decision for each deleting node.
 func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	type decisions = []storage.DeletionDecision
 
@@ -141,6 +143,8 @@ func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T
 	}
 }
 
+// Machine other holds the disruption lease, so two deletions of a node with data wait. The second one's message names
+// the holder and its own position.
 func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
 	c := given{volumeOn("a b")}.build()
 	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}

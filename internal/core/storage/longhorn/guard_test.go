@@ -30,8 +30,10 @@ func justRebooted(on string) change {
 	})
 }
 
-// Node a was reinstalled, and its old disk is mounted at another path. Ichor may have Longhorn forget the old UUID, but
-// deletes no replica.
+// Node a was reinstalled with an empty disk, and its old disk is mounted elsewhere: diskOfAMountedOn takes the node and
+// the new disk name. The old replicas still exist, so the recovery deletes none. It may only clear the old UUID
+// (ForgetsDisk) or the node's record of previous disks. volumeOn adds the detached volume "data" with a healthy replica
+// on each listed node.
 func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 	reinstalledEmpty := all(reinstalled("a"), diskWiped("a"))
 	onB := replica("a", func(r *longhorn.Replica) { r.Spec.NodeID = "b" })

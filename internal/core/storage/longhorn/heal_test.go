@@ -11,6 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The baseline is what a node must return to after its reboot: its readiness, its cordon, its ready disks with their
+// UUIDs, its instance manager pods, and the time of its last replica failure. Node a has a first disk that is not
+// ready, and its replica failed at earlier.
 func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 	state := given{
 		addDisk("a", "second"), diskConditions("a", notReady("")), cordoned("a"), unregisteredWithDiskLabel("d", ""),
@@ -27,6 +30,9 @@ func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 	}
 }
 
+// After its reboot, node a has recovered once it has a new instance manager pod, and its disks and replicas are back as
+// they were. Healed does not wait for what was broken before, or for a replica that Longhorn will not rebuild, and only
+// warns about those. volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	var (
 		notRecovered = blocked(storage.ReasonStorageNotReady)

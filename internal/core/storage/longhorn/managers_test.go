@@ -40,6 +40,10 @@ func managerReadyFor(node string, age time.Duration) change {
 	}))
 }
 
+// Longhorn's status is current only while the responsible longhorn-manager runs: that of an attached volume's owner
+// node, and those of the nodes with the needed replicas. If one is down or has run for less than a minute, the reboot
+// waits (statusOutdated). The verdict is for node a, of the nodes a, b and c. volumeOn adds the detached volume "data"
+// with a healthy replica on each listed node.
 func TestRebootNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testing.T) {
 	attachedToC := all(volumeOn("a b"), attachedTo("c"), ownedBy("c"))
 	unready := managerPod("c", func(p *longhorn.ManagerPod) { p.Status.Conditions[0].Status = "False" })
@@ -118,6 +122,9 @@ func TestLonghornStatusCountsAsOutdatedWhileAnOldManagerPodBlocksLonghornsUpgrad
 	})
 }
 
+// An urgent reboot (Repair) reverts a change that may be what stopped Longhorn's managers, so it relies on their last
+// status. It is still blocked if that status shows the last replica on the node. The verdict is for node a, of the
+// nodes a, b and c. volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestUrgentRebootDoesNotWaitForLonghornManagersThatTheChangeMayHaveStopped(t *testing.T) {
 	checkNodeAOfThree(t, (*longhorn.State).Repair, map[string]verdictCase{
 		"another replica":  {given{volumeOn("a b"), attachedTo("c"), ownedBy("c"), allManagersDown}, allowed()},
@@ -161,6 +168,8 @@ func TestUrgentRevertKeepsAKnownLastReplicaAndIgnoresUnreadableStorageOnlyToRest
 	}
 }
 
+// While all Longhorn managers are down, their last status may be outdated. The overview must not repeat it: the
+// volume's health is unknown, no replica counts as healthy, and the node is not ready.
 func TestOverviewShowsNothingAsHealthyWithoutLonghornManagers(t *testing.T) {
 	overview := given{volumeOn("a b"), attachedTo("c"), ownedBy("c"), allManagersDown}.build().state().Overview()
 

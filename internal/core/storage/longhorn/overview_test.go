@@ -9,6 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The overview gives a volume's health, its numbers of healthy and wanted replicas or shards, and the health of each.
+// volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
 	for name, test := range map[string]struct {
 		given           given

@@ -56,6 +56,8 @@ func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 	}
 }
 
+// DiskProblem explains why Longhorn cannot use the disk that a TalosStorage prepares on node a. By default, that node
+// has a ready Longhorn disk at /var/mnt/longhorn. problem is part of the message, or empty if there must be none.
 func TestUnusableDiskIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
 		given               given

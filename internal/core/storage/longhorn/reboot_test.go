@@ -23,7 +23,10 @@ func acknowledge(names string) change {
 	return annotated(bootstrapv1.AcknowledgeStrictLocalAnnotation, names)
 }
 
-// By default, a volume needs one healthy replica fewer than it wants on other nodes, but at least one and at most two.
+// A node may reboot only if each volume that uses it has enough healthy replicas on other nodes. By default, that is
+// one fewer than the volume wants, but at least one and at most two. The verdict is for node a, of the nodes a, b and
+// c. volumeOn adds the detached volume "data" with a healthy replica on each listed node. reporting expects a text in
+// the message or a warning.
 func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 	threeReplicas := all(volumeOn("a b c"), attachedTo("b"))
 	twoReplicas := all(volumeOn("a b"), attachedTo("b"))
@@ -56,6 +59,9 @@ func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
 	})
 }
 
+// An urgent reboot (Repair) accepts a degraded volume. It is blocked only if it would stop the last running replica of
+// a volume that is in use. The verdict is for node a, of the nodes a, b and c. volumeOn adds the detached volume "data"
+// with a healthy replica on each listed node.
 func TestUrgentRebootIsBlockedOnlyByTheLastHealthyReplicaOfAnAttachedVolume(t *testing.T) {
 	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
@@ -72,6 +78,9 @@ func TestUrgentRebootIsBlockedOnlyByTheLastHealthyReplicaOfAnAttachedVolume(t *t
 	})
 }
 
+// The reboot of node a relies on the volume's other replica, on node b. That replica counts only if its node, disk and
+// instance manager work, nothing is evicting or deleting it, and the engine of an attached volume reports no error for
+// it (its mode). The reason names the obstacle.
 func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 	noCopyElsewhere := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
@@ -110,11 +119,14 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 	})
 }
 
+// A volume that wants three replicas needs two healthy ones on other nodes for a reboot. If only two nodes can hold
+// replicas, that is impossible, so one is enough. A node that is down or still joining does count as a storage node.
+// The verdict is for node a, of the nodes a, b and c. volumeOn adds the detached volume "data" with a healthy replica
+// on each listed node.
 func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *testing.T) {
 	const oneOfTwo = "has 1 of 2 required healthy replicas on other nodes"
 
-	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one
-	// such replica.
+	// degraded and replaced both leave one healthy replica on another node.
 	degraded := all(volumeOn("a b"), wantsReplicas(3))
 	replaced := all(volumeOn("a b c"), nodeDeleted("c"))
 
@@ -148,6 +160,10 @@ func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *test
 	})
 }
 
+// A reboot takes a volume offline if all its replicas are on the node. That needs the matching consent: AllowStopped
+// for a single replica, the policy and an acknowledgement by name for a strict-local volume, or allowDowntime in a
+// cluster of one node. Even then, the volume must be detached after the drain. The verdict is for node a, of the nodes
+// a, b and c. volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 	var (
 		onlyReplica = blocked(storage.ReasonOnlyReplicaOnNode)
@@ -187,6 +203,9 @@ func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 	})
 }
 
+// A reboot must not interrupt a live migration, restore, clone or expansion of a volume that uses the node. Each
+// attachedTo adds an engine, and two active ones mean a migration. The verdict is for node a, of the nodes a, b and c.
+// volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T) {
 	migrating := blocked(storage.ReasonVolumeMigrating)
 	busy := blocked(storage.ReasonVolumeBusy)
@@ -210,6 +229,9 @@ func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T
 	})
 }
 
+// An erasure-coded volume survives the loss of as many shards as it has parity. Node a may reboot only if its shard and
+// those already unavailable stay within that number, and no other shard has failed or is being rebuilt. sharded puts
+// one shard on each listed node.
 func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.T) {
 	intolerant := blocked(storage.ReasonShardGroupNotTolerant)
 

@@ -67,6 +67,10 @@ func TestRebootEndsOnlyAfterTheOfflineRebuildOfAReplicaThatItFailed(t *testing.T
 	}
 }
 
+// A degraded volume blocks a reboot or deletion. The verdict ends by itself if Longhorn or Ichor will rebuild the
+// replica, or a node may still return. Otherwise it needs the user, and says what to do. The verdict is for node a, of
+// the nodes a, b and c. volumeOn adds the detached volume "data" with a healthy replica on each listed node. byDefault
+// leaves offline rebuilding to Longhorn's setting.
 func TestDegradedVolumeNeedsTheUserOnlyIfNoRebuildWillStart(t *testing.T) {
 	const enable = `kubectl -n longhorn-system patch volumes.longhorn.io data --type=merge -p '{"spec":{"offlineRebuilding":"enabled"}}'`
 

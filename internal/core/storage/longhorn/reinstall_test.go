@@ -59,8 +59,10 @@ func plannedRecovery(g given) recovery {
 	return got
 }
 
-// Node a was reinstalled, and its annotation lists its previous disk. Ichor also starts and ends the offline rebuilds
-// of detached volumes.
+// Node a was reinstalled, and its annotation lists its previous disk. If that disk is now empty, the recovery deletes
+// the lost replica and clears the disk's UUID (ForgetsDisk), but only if a current status shows another copy. It then
+// rebuilds a degraded, detached volume and removes the annotation (ClearsPreviousDisksOf). Pending means that it has
+// not finished. volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t *testing.T) {
 	const replicaOnA = "replica-0"
 

@@ -9,7 +9,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// The deletion of node a evicts its replica. Node c is the only possible destination, unless a case adds another node.
+// The deletion of node a evicts its replica, which needs a destination that Longhorn's scheduler would accept. If one
+// exists, the deletion waits for the eviction, and otherwise it reports that no node is left. volumeOn adds the
+// detached volume "data" with a healthy replica on each listed node. Of the nodes a, b and c, only c is free, unless a
+// case says otherwise.
 func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	twoReplicas := volumeOn("a b")
 	shareNodes := setting("replica-soft-anti-affinity", "true")
@@ -54,7 +57,9 @@ func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	})
 }
 
-// The deletion of node a evicts its replica. Node c is the only possible destination.
+// The deletion of node a evicts its replica, and node c is the only possible destination. It must match the volume's
+// tag selectors, region and zone, and the zone anti-affinity. If not, the verdict names the mismatch. inZone takes a
+// node, its region and its zone.
 func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	var (
 		tags     = blocked(storage.ReasonTagMismatch).notEvictable()
@@ -91,8 +96,9 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	})
 }
 
-// Each disk has 100 GiB, of which 25 must stay free. Each volume has 10 GiB, of which 1 is used, and one of two data
-// shards takes 5.
+// The deletion of node a evicts its replica to node c. The volume's size must fit in the disk's unreserved space, and
+// its data must leave more than a quarter of the disk free. Each disk has 100 GiB. Each volume has 10 GiB, of which 1
+// is used, and one of two data shards takes 5.
 func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	noSpace := blocked(storage.ReasonNoSpace).notEvictable()
 

@@ -68,6 +68,9 @@ func TestMissingLonghornObjectsMakeTheStorageCheckUnknown(t *testing.T) {
 	})
 }
 
+// A dump of Longhorn's objects may be partial, and must not be mistaken for a safe cluster. If its objects refer to
+// others that it lacks, the verdict is unknown (incomplete) and names them. Objects that may be absent in a live
+// cluster too are not required. volumeOn adds the detached volume "data" with a healthy replica on each listed node.
 func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 	inState := func(state string) change { return editVolume(func(v *longhorn.Volume) { v.Status.State = state }) }
 	scheduled := func(name string) change {
@@ -99,6 +102,8 @@ func TestStorageCheckDetectsObjectsMissingFromALonghornDump(t *testing.T) {
 	})
 }
 
+// Node a only has a volume attached, node b has replicas but its Kubernetes Node is deleted, and node c has a replica.
+// HoldsData depends only on the replicas.
 func TestNodeWithAReplicaHoldsDataEvenAfterItsDeletion(t *testing.T) {
 	state := given{volumeOn("b"), attachedTo("a"), volume("next", "c"), volume("last", "b"), attachedTo("c"), nodeDeleted("b")}.build().state()
 

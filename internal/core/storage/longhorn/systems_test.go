@@ -14,7 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
-// Besides its Longhorn volumes, node a always has the local volume pv-db, which blocks its deletion unless that loss is accepted.
+// A deletion proceeds, or starts an eviction, only if every storage system agrees. Besides its Longhorn volumes, node a
+// always has the local volume pv-db, which blocks its deletion unless that loss is accepted. volumeOn adds the detached
+// volume "data" with a healthy replica on each listed node.
 func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	const local = "claim default/db (volume pv-db): exists only on this node. Cordon the node"
 

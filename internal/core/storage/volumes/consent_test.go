@@ -22,6 +22,9 @@ func disk(path, transport, format string, partitions ...volumes.Partition) volum
 	}
 }
 
+// A new volume or RAID array needs the user's consent if it would take a disk that holds data, or if its placement is
+// unsafe. Missing takes the disks that the user has agreed to overwrite: an unrelated one leaves the case's reason, and
+// naming all clears it. disk takes a path, a transport and the format found on it.
 func TestPlacementsThatNeedConsent(t *testing.T) {
 	const (
 		running = "version: v1alpha1\nmachine: {type: worker}\n"

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// WithCredentials adds the talosconfig ("my lab/t", escaped for a shell) and the kubeconfig ("k") to the commands in a
+// message. It skips commands for the management cluster, and a mere mention of talosctl.
 func TestCommandsGetTheCredentialsOfTheWorkloadCluster(t *testing.T) {
 	for message, want := range map[string]string{
 		"check " + prose.Talosctl("192.0.2.1", "logs", "etcd"):               `check 'talosctl --talosconfig my\ lab/t logs etcd --nodes 192.0.2.1'`,

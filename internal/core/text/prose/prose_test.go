@@ -11,6 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A list in a message has no duplicates, and shows at most five entries. Named sorts and joins with semicolons, Names
+// sorts and joins with commas, and InOrder keeps the order. many runs from "fault 8" down to "fault 0". Each case has
+// the result, then the expected text.
 func TestNameListsAreSortedAndCapped(t *testing.T) {
 	many := make([]string, 9)
 	for i := range many {
@@ -36,6 +39,8 @@ func TestNameListsAreSortedAndCapped(t *testing.T) {
 	}
 }
 
+// Shorten limits a text to maxLength bytes without splitting a character, and leaves a shorter text unchanged. The
+// texts have characters of one to four bytes, at varying offsets and lengths around the limit.
 func TestShortenCutsAtCharacterBoundaries(t *testing.T) {
 	for length := maxLength - 5; length < maxLength+5; length++ {
 		for _, character := range []string{"a", "ä", "節", "🦀"} {
@@ -53,6 +58,7 @@ func TestShortenCutsAtCharacterBoundaries(t *testing.T) {
 	}
 }
 
+// The limit of 5 bytes includes the ellipsis. Each of ä, ö and ü takes two bytes.
 func TestShortenedTextRespectsTheByteLimit(t *testing.T) {
 	for text, want := range map[string]string{"short": "short", "longer": "lo...", "äöü": "ä..."} {
 		t.Run(text, func(t *testing.T) {
@@ -104,7 +110,8 @@ func TestFindingsStayWithinTheConditionMessageSizeLimit(t *testing.T) {
 	}
 }
 
-// A user-supplied name must not be able to control the terminal.
+// A user-supplied name must not be able to control the terminal. Each text maps to the result of Printable, which
+// escapes control characters other than newlines and tabs, and to that of InLine, which escapes newlines too.
 func TestControlCharactersAreMadePrintable(t *testing.T) {
 	for text, want := range map[string][2]string{
 		"plain, and Ä":          {"plain, and Ä", "plain, and Ä"},

@@ -9,6 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Nearest suggests a candidate that differs only in case, or else the closest one within two edits. The edits must
+// leave some character unchanged. Each case has the name, the candidates and the suggestion, or "" for none.
 func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
 	t.Parallel()
 

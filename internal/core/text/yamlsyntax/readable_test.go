@@ -9,6 +9,8 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
+// MarshalReadable writes YAML for people to edit. Keys that identify a map, such as apiVersion, kind and name, come
+// first. Metadata and references take one line, and a multiline string stays a block, even with a trailing space.
 func TestMarshalReadableStartsWithWhatIdentifiesAMap(t *testing.T) {
 	g := NewWithT(t)
 
