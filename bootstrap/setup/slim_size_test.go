@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// The test bounds the cache size per machine, which does not depend on the hardware. At 10,000 machines the cache
-// dominates the manager's memory.
+// At 10,000 machines the cache dominates the manager's memory. After the cache's transform has slimmed a typical
+// object, it may occupy no more heap bytes than the last value of its case, averaged over 2,000 objects.
 func TestCachedObjectsStayWithinTheirSizeLimits(t *testing.T) {
 	slim := slimmer{launch.NewSlimmer()}
 

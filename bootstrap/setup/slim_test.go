@@ -14,7 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// For Secrets that are not cluster-wide, the cache keeps only the keys and whether each has a value.
+// The cache keeps the values of a cluster's bundle, CA and talosconfig Secrets, which it recognizes by name. In other
+// Secrets it replaces each nonempty value with "-". It always drops managed fields and kubectl's last-applied
+// annotation, and a second transform changes nothing.
 func TestCacheKeepsValuesOnlyOfClusterSecrets(t *testing.T) {
 	tests := map[string]struct{ name, want string }{
 		"bundle":                {"c-talos", "secret"},

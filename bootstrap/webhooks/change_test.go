@@ -13,6 +13,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
+// A new TalosClusterConfig may not combine secretsRef with clusterSelector. A stored one that does can still be
+// updated, with a warning that clusterctl move cannot recreate it. With clusterName there is no warning.
 func TestUpdateKeepingSecretsRefWithClusterSelectorOnlyWarnsAboutMove(t *testing.T) {
 	g := NewWithT(t)
 

@@ -11,6 +11,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// The real binary prints the version set at link time, can run a manager, and exits with 0 on success, 1 on findings
+// and 2 on a usage error. Each case gives the arguments, the exit code, and substrings of standard output and standard
+// error. clusterFiles is a valid cluster with three machines.
 func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

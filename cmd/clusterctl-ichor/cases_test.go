@@ -16,7 +16,8 @@ import (
 
 const caseFiles = "testdata/cases/"
 
-// The CLI runs on patches and configs of the kinds that Talos users write.
+// Each file is a patch or config of a kind that Talos users write, named after its peculiarity. The command must accept
+// it, or explain the problem and exit with the given code: 1 for findings, 2 for a usage error.
 func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 	t.Parallel()
 
@@ -84,6 +85,8 @@ func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 	}
 }
 
+// The file ends in an inline manifest named "large", which the appended lines grow beyond 1 MiB. convert must reject
+// it, and name other ways to install it.
 func TestConvertRejectsAnOversizedInlineManifestWithAlternatives(t *testing.T) {
 	t.Parallel()
 
@@ -92,6 +95,8 @@ func TestConvertRejectsAnOversizedInlineManifestWithAlternatives(t *testing.T) {
 	g.Expect(got.String()).To(MatchRegexp(`(?s)^exit status 1.*"large" is too large.*1 MiB.*extraManifests.*ClusterResourceSet`))
 }
 
+// A GitOps folder has files that are not plain manifests. validate must still check the one machine in cluster.yaml
+// without an error, and note that it did not apply the kustomizations.
 func TestValidateSkipsKustomizeAndSOPSFilesInAGitOpsFolder(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -138,6 +143,8 @@ func TestConvertReadsCommonTextEncodings(t *testing.T) {
 	NewWithT(t).Expect(got.code).To(Equal(2), "a document without a separator must not be dropped")
 }
 
+// The endpoint and the pod subnets belong in the Cluster, so convert leaves them out of the patch and notes which
+// fields to set. Other settings stay in the patch. If there are none, it prints no patch and still succeeds.
 func TestConvertPointsToClusterFieldsForTheEndpointAndPodSubnets(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

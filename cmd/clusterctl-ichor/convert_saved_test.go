@@ -40,6 +40,9 @@ func TestConvertOutputForExistingMachineConfigsMatchesGoldenFiles(t *testing.T) 
 	}
 }
 
+// Each case gives a saved Talos config, a string to replace in it and the replacement, extra flags, the exit code, and
+// a pattern for the output. convert must locate each problem or suggest a fix, in terms of the user's input; "-:12:" is
+// line 12 of standard input.
 func TestConvertExplainsProblemsInEditedConfigs(t *testing.T) {
 	t.Parallel()
 

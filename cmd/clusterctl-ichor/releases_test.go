@@ -19,6 +19,9 @@ import (
 // what users have stored now fails.
 var releases = []string{"0cd6985", "be2f60d", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9"}
 
+// Custom resources that were valid in an earlier release must still pass validation, because users have stored them.
+// Each release's archive holds the files that it added or changed, and its comment lists the sets of files to validate
+// together.
 func TestCustomResourcesOfEachReleaseStillOpen(t *testing.T) {
 	t.Parallel()
 

@@ -99,6 +99,8 @@ func leaves(key string, value any) []string {
 	}
 }
 
+// Without --show-secrets, no output may contain a secret value of the example cluster in clusterFiles. secretValues
+// lists those values, and commands holds the arguments of the golden-file tests.
 func TestNoCommandPrintsASecret(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -68,6 +68,9 @@ func (s *situation) extension(t *testing.T) *Extension {
 	return &Extension{Client: c}
 }
 
+// Cluster API replaces a worker if the extension declines to update it in place. The extension must therefore accept,
+// by returning a patch, even if the update has to wait or is only reported. It declines only what cannot or must not be
+// done in place. s.row is the worker's row in the plan, and s.desired is the new TalosConfig spec.
 func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 	const report, planOnly, oldTalos = controlplanev1.ReportConfigChanges, controlplanev1.PlanOnlyMode, "v1.12.11"
 

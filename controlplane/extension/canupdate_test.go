@@ -8,6 +8,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
+// The extension tells Cluster API what it can change in place by returning JSON patches. The Machine's patch always
+// sets the desired Kubernetes version. The TalosConfig gets a patch (want) only if its installer image differs.
 func TestCanUpdatePatchesOnlyTheKubernetesVersionAndInstallerImage(t *testing.T) {
 	for name, test := range map[string]struct {
 		desired bootstrapv1.TalosConfigSpec

@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// The cache keeps the values of the cluster-wide Secrets and the kubeconfig, never those of a machine's bootstrap data.
+// The cache keeps the values of the cluster-wide Secrets and the kubeconfig, which it recognizes by name. In other
+// Secrets, such as a machine's bootstrap data, it replaces each value with "-".
 func TestCacheKeepsValuesOnlyOfClusterSecrets(t *testing.T) {
 	tests := map[string]struct{ name, want string }{
 		"bundle":                {"c-talos", "secret"},

@@ -12,6 +12,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
+// The Machines run v1.35.4. Admission allows spec.version to be two minor versions ahead only with a stepwise upgrade
+// path, which passes through the version in between. The path may be turned off once the target is only one minor
+// version ahead.
 func TestOnlyAnUpgradePathMayBeTwoMinorVersionsAhead(t *testing.T) {
 	const stepwise = controlplanev1.StepwiseUpgradePath
 

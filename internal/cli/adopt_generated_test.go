@@ -339,6 +339,9 @@ func (c *generated) diff(from machineryconfig.Provider, to []byte) configchange.
 
 func isReordered(change configchange.Change) bool { return change.Type == configchange.Reordered }
 
+// Each seed generates a cluster's machine configs with random settings, including Talos' documented examples. adopt
+// must accept them, keep credentials out of its output and manifests, and write manifests that validate and render the
+// same configs. A patch added afterward must take effect or be reported.
 func TestGeneratedClustersAreAdoptedWithoutFlags(t *testing.T) {
 	t.Parallel()
 

@@ -23,6 +23,9 @@ const (
 	newerKey = "bmV3ZXIta2V5LW9mLXRoaXJ0eS10d28tYnl0ZXMtISE="
 )
 
+// adopt turns running nodes' configs into manifests, which must render the same configs and contain no credential. Each
+// case prepares configs from talosctl 1.<minor>: a.add generates a node's config with patches, and a.edit replaces a
+// pattern in it.
 func TestAdoptPreservesUnusualButValidNodeSettings(t *testing.T) {
 	t.Parallel()
 
@@ -154,6 +157,8 @@ func TestAdoptPreservesUnusualButValidNodeSettings(t *testing.T) {
 	}
 }
 
+// These fields cannot refer to a Secret, so a credential in them would end up in Git. adopt must write nothing, and
+// name the field and the overriding flag without printing the value.
 func TestAdoptRejectsACredentialThatCannotMoveToASecret(t *testing.T) {
 	t.Parallel()
 
@@ -173,6 +178,8 @@ func TestAdoptRejectsACredentialThatCannotMoveToASecret(t *testing.T) {
 	}
 }
 
+// The cluster has three obstacles: two control-plane nodes, a node of type init, and a SideroLink connection. One run
+// must report them all, without printing the join token or advising to remove the connection.
 func TestAdoptReportsAllCausesAtOnce(t *testing.T) {
 	t.Parallel()
 
@@ -187,6 +194,8 @@ func TestAdoptReportsAllCausesAtOnce(t *testing.T) {
 	a.Expect(output).NotTo(Or(ContainSubstring(plantedCredential), ContainSubstring("remove the document")))
 }
 
+// Mounting /system/secrets breaks the rule cluster-secret, which --allow cannot override. The error must therefore not
+// suggest that flag.
 func TestAdoptDoesNotAdviseAFlagForAProtectedRule(t *testing.T) {
 	t.Parallel()
 
@@ -211,6 +220,8 @@ func TestAdoptedFolderOfAStockClusterHasNoWarning(t *testing.T) {
 	}
 }
 
+// adopt moves the manifest and the file, which hold credentials, to a secrets file that stays out of Git. validate must
+// still check every document of the folder without that file, as it would in CI.
 func TestAdoptedFolderWithSecretManifestsAndFilesIsValidWithoutTheSecretsFile(t *testing.T) {
 	t.Parallel()
 
@@ -254,6 +265,8 @@ func TestAdoptPutsALargeManifestInAFileOfItsOwn(t *testing.T) {
 	a.Expect(a.rendersItsConfigs()["cp1"]).To(ContainSubstring("filler"))
 }
 
+// The adopted nodes run Kubernetes v1.34.3. No patch may pin that version, not even for the worker's unused API server
+// image. After only the TalosControlPlane's version is edited, diff must show new images on both nodes.
 func TestOneEditUpgradesKubernetesOnAllAdoptedNodes(t *testing.T) {
 	t.Parallel()
 

@@ -45,6 +45,8 @@ func TestDeletionsOfAnAdoptedClusterSpareLaterPatches(t *testing.T) {
 	}
 }
 
+// The patches "early" and "extra" (late) set the same sysctl, and "extra" wins by priority. If only "early" is edited,
+// diff must explain why nothing changes. If "extra" is newly added, no such note is needed.
 func TestDiffNamesThePatchThatOverridesAnEdit(t *testing.T) {
 	t.Parallel()
 
@@ -97,6 +99,8 @@ func TestDiffNamesTheDefaultsThatAMinorUpgradeChanges(t *testing.T) {
 	}
 }
 
+// From config files alone, adopt cannot tell whether a cluster runs Longhorn. It prints a note on that unless a config
+// mentions Longhorn.
 func TestAdoptNotesThatAFileDoesNotShowLonghorn(t *testing.T) {
 	t.Parallel()
 
@@ -173,6 +177,8 @@ func TestStrictValidationFailsOnlyOnFindingsThatAreNotAccepted(t *testing.T) {
 	}
 }
 
+// adopt writes a deletion for each default that a node's config lacks. A missing "config: {}" means the same as the
+// empty map, so it must get none.
 func TestAdoptWritesNoDeletionForAMissingEmptyMap(t *testing.T) {
 	t.Parallel()
 

@@ -110,6 +110,8 @@ func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 			t.Parallel()
 
 			a := newAdoption(t, minor)
+			// Three control-plane nodes and five workers share registry settings, and the workers share Longhorn's. Each has its
+			// own hostname and address; worker2 has 198.18.0.5.
 			a.addCustomized(3, 5)
 			a.Expect(a.succeeds()).To(And(ContainSubstring("kubectl apply --server-side"), Not(ContainSubstring("INCOMPLETE"))))
 
@@ -134,6 +136,8 @@ func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 	}
 }
 
+// With one control-plane node and no workers, comparing nodes cannot show which settings are shared. Network links and
+// the install disk must still go to the host's file, and registry settings to the cluster's.
 func TestAdoptPutsNodeSpecificSettingsOfASingleNodeInItsHostFile(t *testing.T) {
 	t.Parallel()
 
@@ -145,6 +149,8 @@ func TestAdoptPutsNodeSpecificSettingsOfASingleNodeInItsHostFile(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(inPatch("lab-cluster", "layer: Cluster", "RegistryAuthConfig")))
 }
 
+// "Home_Lab" is not a valid Kubernetes name, and the endpoint has no port. For old and new talosctl versions, the
+// manifests must keep both verbatim for Talos, and give the Cluster the default port 443.
 func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
 	t.Parallel()
 
@@ -159,6 +165,8 @@ func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
 	}
 }
 
+// The control-plane node's config is from talosctl 1.6, and the worker's from 1.14 with another installer image. The
+// worker must get a Talos pool with its own version and schematic, and its own config contract.
 func TestAdoptAcceptsNodesWithDifferentTalosVersionsAndContracts(t *testing.T) {
 	t.Parallel()
 
@@ -173,6 +181,9 @@ func TestAdoptAcceptsNodesWithDifferentTalosVersionsAndContracts(t *testing.T) {
 	a.Expect(a.file("host-lab-worker.yaml")).To(ContainSubstring("configContract: v1.14"))
 }
 
+// The control-plane node's config is from talosctl 1.6, and the workers' from 1.14. The template for future workers
+// must use v1.14, so that the workers' patches also render for them and adopt need not warn that a new machine "gets no
+// config".
 func TestAdoptGivesNewWorkersTheConfigContractOfExistingWorkers(t *testing.T) {
 	t.Parallel()
 
@@ -187,6 +198,8 @@ func TestAdoptGivesNewWorkersTheConfigContractOfExistingWorkers(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(MatchRegexp(inObject("TalosConfigTemplate", "lab-workers", "configContract: v1.14")))
 }
 
+// Each node has a static hostname, which must go to its host's file. The shared file has only a placeholder for it, so
+// that a new host neither inherits a name nor fails to render.
 func TestAdoptKeepsStaticHostnamesOutOfTheSharedClusterFile(t *testing.T) {
 	t.Parallel()
 
@@ -237,6 +250,8 @@ func TestAdoptWritesAPossibleSecretToAManifestOnlyWithTheAllowFlag(t *testing.T)
 	a.Expect(os.ReadFile(a.secrets)).To(And(ContainSubstring("hunter2"), ContainSubstring("hunter3")))
 }
 
+// Neither config has a static address. Two --address flags for worker.yaml create two hosts from it. cp.yaml gets none,
+// so its host is paused and marked INCOMPLETE, but still renders.
 func TestAdoptCreatesAHostPerAddressAndMarksConfigsWithoutOneIncomplete(t *testing.T) {
 	t.Parallel()
 
@@ -252,6 +267,8 @@ func TestAdoptCreatesAHostPerAddressAndMarksConfigsWithoutOneIncomplete(t *testi
 	a.Expect(out).To(ContainSubstring("type: controlplane"))
 }
 
+// The worker's config has another cluster name than the control plane's, which the manifests cannot reproduce. adopt
+// must name the change and write nothing until --accept-change allows it.
 func TestAdoptRequiresAcceptChangeIfANodesConfigWouldChange(t *testing.T) {
 	t.Parallel()
 

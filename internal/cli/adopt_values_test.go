@@ -64,6 +64,8 @@ func TestAdoptMovesWhatDiffersByHostToValues(t *testing.T) {
 	}
 }
 
+// adopt normally replaces what differs by host, here the hostname, with placeholders such as $(host.name). These
+// configs contain that very text as a literal, so substitution must stay off and the text must be rendered unchanged.
 func TestAdoptUsesNoValuesIfAConfigHasTextThatLooksLikeOne(t *testing.T) {
 	t.Parallel()
 

@@ -67,6 +67,10 @@ func addressPatch(link, address string) string {
 	return workerPatch("{kind: LinkConfig, linkConfig: {name: " + link + ", addresses: [{address: '" + address + "'}]}}")
 }
 
+// The CLI must handle manifests as they are in Git: with v1beta1 kinds, SOPS encryption, or an endpoint or IPAM address
+// that is assigned later, for which it uses a sample. Each case runs its command, by default diff, on a cluster with
+// four workers. before edits the original manifests and after the changed ones, both with old and new strings; extra
+// adds documents. The output must match want, and must not match not.
 func TestFilesAreCompletedAsClusterAPIWould(t *testing.T) {
 	const (
 		ciphertext = `"ENC[AES256_GCM,data:AAAA,iv:AAAA,tag:AAAA,type:str]"`
@@ -105,6 +109,10 @@ func TestFilesAreCompletedAsClusterAPIWould(t *testing.T) {
 	})
 }
 
+// diff must predict whether Cluster API replaces Machines, updates them in place, or rejects an edit. The cluster has
+// three control-plane Machines and four workers, with the infrastructure templates cp-a and workers-a and the bootstrap
+// template boot-a. before edits both sides of the diff and after only the new one, with old and new strings; [2:] omits
+// the renaming of the template. The output must match want, and must not match not.
 func TestDiffPredictsRollouts(t *testing.T) {
 	const extension = "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {controlplane.ichor.maesh.dev/in-place-updates: Enabled}}}"
 
@@ -199,6 +207,10 @@ func TestDiffKeepsWorkerHostsOnlyIfItKnowsOfTheExtension(t *testing.T) {
 	})
 }
 
+// The CLI must expand a Cluster with a ClusterClass as the topology controller would, including variables, patches and
+// upgrade rules. The Cluster has seven Machines from two templates. Each case runs its command, by default diff. before
+// edits the original manifests and after the changed ones, both with old and new strings; want is a pattern for the
+// output.
 func TestClusterClassIsResolved(t *testing.T) {
 	const variable = "{name: talosVersion, value: v1.14.0}"
 
@@ -237,6 +249,8 @@ func TestClusterClassIsResolved(t *testing.T) {
 	})
 }
 
+// A file named *.YAML in a folder is skipped, so validate must point that out. If it is also named explicitly, it is
+// read, as the warning about its address shows, and the note is omitted.
 func TestFileWithAnUppercaseExtensionIsReported(t *testing.T) {
 	g := NewWithT(t)
 	folder := filepath.Dir(edited(t, "testdata/capi/plain.yaml"))

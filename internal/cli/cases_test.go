@@ -16,6 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
+// Each file or folder holds manifests with one realistic mistake, which its name describes, or the state before that
+// mistake. Each case gives the command, the file, the exit code, and a pattern that names the cause. Warnings fail a
+// run only with --strict.
 func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	t.Parallel()
 
@@ -53,6 +56,9 @@ func TestMisconfiguredManifestsAreReportedWithTheCause(t *testing.T) {
 	}
 }
 
+// Each case gives a TalosHost's fields, a patch for it, and a pattern for validate's output. A nodeID encryption key
+// derives from the system UUID, so a vendor's placeholder UUID is an error with such a key. The host's address must
+// also fit its config and the cluster's subnets.
 func TestValidateChecksConfigsAgainstTheHostsAddressAndSystemUUID(t *testing.T) {
 	t.Parallel()
 
@@ -92,6 +98,9 @@ func TestValidateRejectsTheStaticAddressOfAnotherHost(t *testing.T) {
 	g.Expect(out).To(MatchRegexp("error.*192.0.2.12, which belongs to TalosHost other"))
 }
 
+// The cluster takes its secrets bundle from a Secret, and each case gives that Secret before and after. A running
+// cluster cannot switch to another bundle. If the Secret is encrypted and its ciphertext differs, diff cannot tell
+// whether it did.
 func TestDiffReportsAChangedSecretsBundleAsImpossibleOrUnknown(t *testing.T) {
 	t.Parallel()
 
@@ -122,6 +131,9 @@ func TestDiffReportsAChangedSecretsBundleAsImpossibleOrUnknown(t *testing.T) {
 	}
 }
 
+// diff must predict effects that a plain comparison of machine configs would miss: a change next to an unavailable
+// Secret, hosts that leave a pool and are reset, new warnings, and image settings that reach only new Machines. Each
+// case gives the file, flags, edits as old and new strings, the exit code, and a pattern for the output.
 func TestDiffReportsChangesToSecretsPoolsAndHosts(t *testing.T) {
 	t.Parallel()
 
@@ -163,6 +175,8 @@ func TestDiffReportsChangesToSecretsPoolsAndHosts(t *testing.T) {
 	}
 }
 
+// The file causes a warning about missing extensions. diff reports only warnings that a change introduces, so comparing
+// the file with itself must print none.
 func TestDiffOmitsExistingWarnings(t *testing.T) {
 	t.Parallel()
 
@@ -204,6 +218,8 @@ func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 	}
 }
 
+// The Markdown report limits its list of messages. Here 80 skipped files each cause a note, but the one error, an
+// invalid layer, must come first and survive the cut.
 func TestMarkdownDiffKeepsErrorsWhenThereAreManyNotes(t *testing.T) {
 	t.Parallel()
 

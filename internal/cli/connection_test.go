@@ -15,7 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 )
 
-// Flux removes the fields of every manager whose name starts with kubectl, such as the annotations of a running restore.
+// The API server derives the field manager from the user agent, which by default is the binary's name. It must always
+// be clusterctl-ichor, because Flux removes the fields of every manager whose name starts with kubectl, such as the
+// annotations of a running restore.
 func TestFieldManagerDoesNotDependOnTheNameOfTheProgram(t *testing.T) {
 	var agent atomic.Value
 

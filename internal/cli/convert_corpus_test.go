@@ -78,7 +78,9 @@ func (s sample) convert(secrets string) (code int, out, told string) {
 	return runCLI(args...)
 }
 
-// Valid real-world patches convert, render and validate. Invalid ones get a helpful error.
+// Talos patches of the kinds that users write are sorted into three folders, each with its own check. Those in "good"
+// must convert, render and validate, those in "warned" must convert with a warning, and those in "wrong" must be
+// rejected with a helpful error.
 func TestRealWorldPatchesConvertOrAreRejectedHelpfully(t *testing.T) {
 	t.Parallel()
 

@@ -63,6 +63,10 @@ func installs(image string) string {
 
 var factoryInstaller = "factory.talos.dev/nocloud-installer/" + strings.Repeat("ab", 32) + ":v1.13.6"
 
+// When convert rewrites a cluster of Sidero's providers, it moves a stock installer image from the patches to the
+// TalosClusterConfig, and the nodes must keep their image. edits adds fields to the control plane and the workers, as
+// old and new strings. The patterns are for convert's messages, its output (file, notInFile) and a worker's rendered
+// config (node).
 func TestConvertCarriesOverTheImage(t *testing.T) {
 	t.Parallel()
 
@@ -119,6 +123,9 @@ func TestConvertCarriesOverTheImage(t *testing.T) {
 	}
 }
 
+// Each case converts a cluster of Sidero's providers with something that real repositories contain. before edits it
+// with old and new strings, where inControlPlane and inWorkers mark the places for extra fields. The output must match
+// want, and must not match not. planted is a credential.
 func TestConvertHandlesWhatRepositoriesHave(t *testing.T) {
 	clock := strategic("machine: {time: {servers: [clock.example.org]}}")
 	legacy := pairs("v1.11", "v1.14", inControlPlane, strategic("{cluster: {proxy: {disabled: true}}, machine: {kubelet: {extraConfig: {maxPods: 150}}}}"))
@@ -154,6 +161,8 @@ func TestConvertHandlesWhatRepositoriesHave(t *testing.T) {
 	})
 }
 
+// The cluster's manifests are stored as JSON files. convert --write must leave each as valid JSON, and the result must
+// still render the installer image.
 func TestConvertKeepsJSON(t *testing.T) {
 	t.Parallel()
 
@@ -177,11 +186,14 @@ func TestConvertKeepsJSON(t *testing.T) {
 	g.Expect(flat(outputOf("render", "-f", root))).To(ContainSubstring(factoryInstaller + " wipe: true"))
 }
 
+// The files in unconvertible mention Sidero's kinds or fields, but are not plain manifests. convert must leave them
+// unchanged and name each with its line, so that the user can edit it. It must not name .git or an unrelated values
+// file.
 func TestConvertNamesEachFileThatItLeavesBehind(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	left := tree{
+	unconvertible := tree{
 		"role.yaml":     "kind: Role\nrules: [{apiGroups: [controlplane.cluster.x-k8s.io], resources: [taloscontrolplanes]}]\n",
 		"size.yaml":     "- {op: replace, path: /spec/infrastructureTemplate/name, value: large}\n",
 		"pool.yaml.j2":  oldTemplate("{{ name }}", ""),
@@ -189,14 +201,14 @@ func TestConvertNamesEachFileThatItLeavesBehind(t *testing.T) {
 		"hack/wait.sh":  "kubectl get taloscontrolplanes.controlplane.cluster.x-k8s.io\n",
 	}
 	files := tree{"cluster.yaml": oldCluster(t), ".git/ORIG": oldCluster(t), "values.yaml": "configPatches: []\n"}
-	maps.Copy(files, left)
+	maps.Copy(files, unconvertible)
 
 	root := files.write(t)
 	_, messages := exits(g, 0, "convert", "-R", "-f", root, "--write")
-	left.expectUnchanged(t, root)
-	g.Expect(strings.Count(messages, "is not converted")).To(Equal(len(left)), messages)
+	unconvertible.expectUnchanged(t, root)
+	g.Expect(strings.Count(messages, "is not converted")).To(Equal(len(unconvertible)), messages)
 
-	for name := range left {
+	for name := range unconvertible {
 		g.Expect(messages).To(MatchRegexp(name + `:\d.*is not converted`))
 	}
 }

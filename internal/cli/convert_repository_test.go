@@ -24,6 +24,9 @@ var sideroVariables = []string{
 // flat makes YAML independent of its indentation.
 func flat(text string) string { return strings.Join(strings.Fields(text), " ") }
 
+// sideroCluster is a clusterctl template for Sidero's providers, with variables, comments and many Talos patches.
+// convert must rewrite it in place, keep its variables and comments, and move its password (planted) to the secrets
+// file.
 func TestAConvertedTemplateRendersTheOldConfigs(t *testing.T) {
 	t.Parallel()
 
@@ -39,6 +42,8 @@ func TestAConvertedTemplateRendersTheOldConfigs(t *testing.T) {
 	g.Expect(textOf(t, file)).To(HavePrefix(strings.Replace(cluster, "controlplane.cluster.x-k8s.io", "controlplane.ichor.maesh.dev", 1)))
 	g.Expect(flat(textOf(t, file))).To(MatchRegexp(`\$\{REPLICAS:=3\} # an odd number.*rollout: strategy: .*maxSurge: 0`))
 
+	// With the variables filled in, the control plane (lab) and the workers must render the settings of the original
+	// patches.
 	files := []string{"-f", edited(t, file, sideroVariables...), "-f", edited(t, credentials, sideroVariables...)}
 	exits(g, 0, append([]string{"validate"}, files...)...)
 
@@ -64,6 +69,8 @@ func TestAConvertedTemplateRendersTheOldConfigs(t *testing.T) {
 	}
 }
 
+// The first YAML block of the manual's page is the input, and the second is the exact output. convert must keep the
+// input's line endings.
 func TestConvertPrintsTheExampleOfTheManual(t *testing.T) {
 	t.Parallel()
 
@@ -76,6 +83,9 @@ func TestConvertPrintsTheExampleOfTheManual(t *testing.T) {
 	}
 }
 
+// Each case replaces a string in a cluster template for Sidero's providers, and gives the exit code and a pattern for
+// convert's message. With 0 it converts the template and notes the difference. With 1 it rejects it and writes nothing.
+// The template's password (planted) is never printed.
 func TestConvertReportsWhatItCannotKeep(t *testing.T) {
 	t.Parallel()
 
@@ -123,6 +133,9 @@ func TestConvertReportsWhatItCannotKeep(t *testing.T) {
 	}
 }
 
+// In a repository for Sidero's providers, convert changes the API group in a kustomization's patch target, and warns
+// about the JSON patch that it cannot convert. A Helm template and a kubeadm reference stay unchanged. The first run
+// fails because the cluster has a credential, which needs --secrets-file.
 func TestConvertSwitchesKustomizationsAndLeavesOtherFilesAlone(t *testing.T) {
 	t.Parallel()
 
@@ -150,6 +163,9 @@ func TestConvertSwitchesKustomizationsAndLeavesOtherFilesAlone(t *testing.T) {
 	g.Expect(textOf(t, root+"/prod/chart.yaml") + textOf(t, root+"/prod/kubeadm.yaml")).To(Equal(chart + kubeadm))
 }
 
+// Ichor has no JSON patches, so convert applies each input (the key) to a default config and writes the documents and
+// deletions that have the same effect. A placeholder is kept, and turns substitution on. The patterns match the output
+// with its white space collapsed.
 func TestConvertTranslatesPatchesByTheirEffect(t *testing.T) {
 	t.Parallel()
 

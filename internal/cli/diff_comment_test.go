@@ -92,6 +92,9 @@ func commentWith(t *testing.T, machines int, text func() string) string {
 	return comment.Markdown()
 }
 
+// The Markdown report is posted as a pull request comment, so names and values from manifests must not become markup.
+// commentWith fills a report's strings with random markup, and expectOnlyCode verifies that it appears only inside
+// code.
 func TestMarkdownDiffEscapesUserInput(t *testing.T) {
 	for seed := range uint64(200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -121,6 +124,9 @@ func FuzzDiffComment(f *testing.F) {
 	})
 }
 
+// 5,000 machines each have their own change, 5,000 share one, and one change is impossible. The report must stay within
+// a comment's size limit, which expectOnlyCode checks. It keeps the totals, lists the most severe groups first, and
+// states what it leaves out.
 func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
 	var comment report.DiffComment
 
@@ -138,6 +144,8 @@ func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
 	g.Expect(markdown).To(MatchRegexp(`(?s)\| Immediate \| 5000 \|.*the remedy.*Reboot: 5000 machine configs.*- and 49\d\d more.*leaves out \d+ more groups`))
 }
 
+// The Markdown report names a changed password without showing either value. If a file is invalid, the report must
+// still be written, and include the error. expectOnlyCode verifies that text from the files cannot become markup.
 func TestMarkdownDiffReportsChangesAndErrorsInFiles(t *testing.T) {
 	g := NewWithT(t)
 	head := editedDemo(t, "correct-horse", "wrong-horse")

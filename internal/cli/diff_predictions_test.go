@@ -14,6 +14,9 @@ const diffCases = "testdata/diff/"
 
 var schematicA, schematicB = strings.Repeat("a1", 32), strings.Repeat("b2", 32)
 
+// The folder "after" differs from "before" by a patch in a subdirectory, which is not read without -R. Every command
+// must note that, on standard error so that JSON stays valid, and in the Markdown report. With -R, diff finds the
+// change and prints no note.
 func TestCommandsNoteSubdirectoriesSkippedWithoutTheRecursiveFlag(t *testing.T) {
 	const (
 		before, after = diffCases + "subdirectory/before", diffCases + "subdirectory/after"
@@ -39,6 +42,9 @@ func TestCommandsNoteSubdirectoriesSkippedWithoutTheRecursiveFlag(t *testing.T) 
 	g.Expect(errOut).To(BeEmpty())
 }
 
+// diff must predict which Talos and Kubernetes version changes the controllers would reject. The file plain has Talos
+// v1.13.9 and Kubernetes v1.35.2. The file pinned has Talos v1.13.4 and a patch that pins the installer image to
+// schematicA and that tag. before and after edit the two sides with old and new strings.
 func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 	const (
 		plain, pinned = "subdirectory/before/cluster.yaml", "pinned-installer/before.yaml"
@@ -137,6 +143,9 @@ func TestDiffFailsOnAnImpossibleChangeOnlyWithFailOnImpossible(t *testing.T) {
 	}
 }
 
+// validate warns, without failing, if versions in the manifests contradict each other. A "pin" is a patch that sets the
+// installer image, which must agree with the TalosClusterConfig's version and schematic. Workers must not be newer than
+// the control plane, and a running Machine must be able to reach the Talos version.
 func TestValidateReportsInconsistentVersionsAndImages(t *testing.T) {
 	const runningMachine = `apiVersion: cluster.x-k8s.io/v1beta2
 kind: Machine

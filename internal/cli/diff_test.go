@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Each folder has a cluster with two machine configs, before and after the change that its name describes. diff must
+// show in parentheses how the change takes effect, and count the configs that change and reboot.
 func TestDiffPredictsTheEffectOfEachConfigChange(t *testing.T) {
 	for name, want := range map[string]string{
 		"only-key-replaced": `(?s)keys \(Impossible\).*add the new key in another slot, wait for the reboot, then remove the old key.* 0 with a reboot`,
@@ -44,6 +46,8 @@ func editedDemo(t *testing.T, from, to string) string {
 	return head
 }
 
+// diff compares the demo cluster with a copy in which from is replaced by to, or to which the files in extra are added.
+// It must describe each change, but never show the old or new registry password, which ends in "-horse".
 func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
 	tests := map[string]struct{ from, to, extra, want string }{
 		"nothing":   {want: `0 of \d change, 0 with a reboot`},

@@ -9,6 +9,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// A setting that is valid for one Kubernetes version can break with the next. Each case gives both versions, the
+// setting, a pattern for the finding, and the exit codes of diff and validate. If the cluster already runs the new
+// version, diff must pass.
 func TestDiffAndValidateNameWhatAKubernetesUpgradeBreaks(t *testing.T) {
 	t.Parallel()
 

@@ -31,8 +31,10 @@ func replicaOn(node string) string {
 		"spec": {"volumeName": "data", "nodeID": "` + node + `", "active": true, "healthyAt": "earlier"}}`
 }
 
-// The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd
-// snapshot, because the workload cluster's API is unreachable when etcd has no quorum.
+// A restore replaces the control-plane node "old", so it needs AcceptVolumeLoss unless the etcd snapshot shows a
+// replica of each Longhorn volume on an existing worker. The error "--confirm=" means that the storage check has
+// passed; without Machines, the restore starts instead. Until then the control plane keeps only its one original
+// annotation.
 func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 
@@ -108,7 +110,9 @@ func TestEtcdRestoreNeedsConsentIfTheControlPlaneStoresOtherData(t *testing.T) {
 	}
 }
 
-// Git has the Machines of adopted workers. They claim their hosts during the outage, but get no Node.
+// A worker's Machine that was recreated from Git during the outage has an address but no Node. The restore must learn
+// its node's name, w1, through the Talos API, and count the replica there. The error "--confirm=" means that the
+// storage check has passed.
 func TestEtcdRestoreCountsTheReplicasOfAWorkerWithoutANode(t *testing.T) {
 	simulated := newSimulatedCluster(NewWithT(t))
 	r := newRestoreTest(t, simulated.Bundle())

@@ -125,6 +125,9 @@ func (r *restoreTest) report(reason string) {
 	r.edit(func(tcp *controlplanev1.TalosControlPlane) { tcp.Status.Plan.Reason = reason })
 }
 
+// A restore deletes all control-plane Machines, so it checks the snapshot, the cluster and the user's confirmation
+// first. Each case breaks one precondition of a confirmed restore; "--confirm=c-" asks for a new confirmation. The one
+// Machine must remain, and the control plane must get no further annotation.
 func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 
@@ -167,6 +170,9 @@ func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 	}
 }
 
+// A snapshot is matched to its cluster by the Kubernetes CA that it contains. After each of the five steps of a
+// rotation, a snapshot with the old CA must still pass that check and reach the request for "--confirm=", in the end
+// with a note.
 func TestEtcdRestoreAcceptsASnapshotFromBeforeAKubernetesCARotation(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 
@@ -225,6 +231,9 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	r.Expect(r.machines()).To(ConsistOf(HaveField("Name", "new")))
 }
 
+// Deleting the old Machine does not prove that its node has stopped. While an API server still responds at the
+// cluster's endpoint, the restore must keep holding the control plane, or two clusters could run. Each r.run returns
+// where the restore has to wait.
 func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 	r.report(controlplanev1.PlanWaitingForRestoreReason)
@@ -251,6 +260,7 @@ func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	r.Expect(r.run()).To(MatchError(ContainSubstring("an old API server still responds")))
 	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdRestoreAnnotation, HavePrefix("hold:")))
 
+	// Once it stops, the restore declares the old etcd lost and waits for a new Machine.
 	server.Close()
 	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
 	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdLostAnnotation, "old"))
@@ -318,6 +328,8 @@ func TestEtcdRestoreAddsWhatTheManifestsOfAClusterLack(t *testing.T) {
 	}
 }
 
+// Without control-plane Machines, a restore needs no confirmation, but it must still check that the snapshot contains
+// this cluster's CA. The control plane keeps only its one original annotation.
 func TestEtcdRestoreWithoutMachinesRejectsAnotherClustersSnapshot(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 	r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
@@ -327,6 +339,9 @@ func TestEtcdRestoreWithoutMachinesRejectsAnotherClustersSnapshot(t *testing.T) 
 	r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
 }
 
+// A cluster on TalosHosts that still has its control plane is restored to a snapshot. That must not enable node
+// operations. Even after the new Machine has bootstrapped etcd, the restore stays in progress while the old Nodes
+// cannot be deleted. Each r.run returns where the restore has to wait.
 func TestRollbackOnHostsActivatesNothingAndLastsUntilTheOldNodesAreDeleted(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 	r.edit(func(tcp *controlplanev1.TalosControlPlane) {
@@ -351,6 +366,8 @@ func TestRollbackOnHostsActivatesNothingAndLastsUntilTheOldNodesAreDeleted(t *te
 	r.Expect(r.controlPlane().Annotations).To(HaveKey(controlplanev1.EtcdRestoreAnnotation))
 }
 
+// A restore on TalosHosts looks for workers that survived the control plane. A host that does not respond counts as one
+// if the user has annotated it with this cluster's name, c, but not with another's.
 func TestEtcdRestoreKeepsAnUnreachableWorkerThatTheUserHasMarked(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 	r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
@@ -369,6 +386,8 @@ func TestEtcdRestoreKeepsAnUnreachableWorkerThatTheUserHasMarked(t *testing.T) {
 	r.Expect(r.output.String()).To(And(ContainSubstring("TalosHost marked still runs"), Not(ContainSubstring("TalosHost foreign"))))
 }
 
+// A restore is in progress for a folder that up manages, and the local management cluster stops after a minute. Instead
+// of waiting forever, the command must fail with the commands that restart it and resume the restore.
 func TestEtcdRestoreEndsWithItsCommandOnceTheManagementClusterStops(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 

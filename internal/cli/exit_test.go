@@ -33,6 +33,8 @@ func closedPort() string {
 	return server.Listener.Addr().String()
 }
 
+// If the API server refuses the connection, a command cannot run and exits with ExitUsage, so that scripts do not
+// mistake it for a finding. The storage check has its own code for an unknown result.
 func TestUnreachableAPIServerYieldsTheExpectedExitCodes(t *testing.T) {
 	const kubeconfig = `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c}}],
 clusters: [{name: c, cluster: {server: "http://%s"}}]}`
@@ -56,6 +58,8 @@ clusters: [{name: c, cluster: {server: "http://%s"}}]}`
 	}
 }
 
+// The manifests configure a registry mirror at a closed local port. For images --check that is a finding, not a failure
+// to run. The cut drops the mirror's own entry, which needs a Secret.
 func TestUnreachableRegistryMirrorYieldsTheExpectedExitCode(t *testing.T) {
 	g := NewWithT(t)
 	manifests, _, _ := strings.Cut(mirroredCluster, `  - {host: "%[1]s"`)

@@ -14,6 +14,8 @@ import (
 
 const proxmoxCluster = "testdata/capi/plain.yaml"
 
+// A repository's folder often has YAML that is no Kubernetes object, such as Helm files. validate skips it with one
+// note. Such a file is still an error for up, and if it is named explicitly.
 func TestOfflineCommandsSkipOtherYAMLInAFolder(t *testing.T) {
 	t.Parallel()
 
@@ -37,6 +39,8 @@ func TestOfflineCommandsSkipOtherYAMLInAFolder(t *testing.T) {
 	}
 }
 
+// Unrelated YAML in a folder is skipped, but a file that resembles a Kubernetes manifest must be reported. Each content
+// maps to the exit code: 2 if it cannot be read, and 1 for a readable object of an unknown kind.
 func TestABrokenManifestInAFolderIsNotSkipped(t *testing.T) {
 	t.Parallel()
 
@@ -57,6 +61,8 @@ func TestABrokenManifestInAFolderIsNotSkipped(t *testing.T) {
 	}
 }
 
+// Every offline command accepts -k, and must see the built overlay, which here sets Kubernetes v1.35.4. diff also
+// builds a kustomization given with --from. A folder without a kustomization is a usage error.
 func TestOfflineCommandsBuildAKustomization(t *testing.T) {
 	t.Parallel()
 
@@ -78,6 +84,9 @@ func TestOfflineCommandsBuildAKustomization(t *testing.T) {
 	g.Expect(messages).To(ContainSubstring("not a local directory with a kustomization.yaml"))
 }
 
+// A kustomization may come from an untrusted pull request, so -k must reject remote entries and plugins. The test's
+// server must get no request, and the plugin must not run. The error suggests kubectl kustomize, and never quotes the
+// credential planted.
 func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
 	t.Parallel()
 

@@ -4,6 +4,9 @@ package cli
 
 import "testing"
 
+// An object of one of Ichor's kinds with a wrong API group, such as the misspelled "mesh", would otherwise be silently
+// ignored. Every offline command must reject it and name the right group. A kind that Sidero's provider really has gets
+// only a warning. extra is added to a valid cluster.
 func TestOwnKindInAnotherAPIGroupIsRejected(t *testing.T) {
 	const (
 		patch     = "{apiVersion: bootstrap.ichor.mesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: more}, spec: {clusterName: lab, layer: Cluster}}"

@@ -60,6 +60,9 @@ func startMirror(t *testing.T) *httptest.Server {
 	return server
 }
 
+// The cluster needs three images. Its local mirror requires a password and has only the kubelet's, and no mirror is
+// configured for the installer. images --check must name each unavailable image, and report wrong or missing
+// credentials without printing them.
 func TestImagesCheckReportsImagesThatAMirrorLacks(t *testing.T) {
 	g := NewWithT(t)
 	mirror := startMirror(t)
@@ -83,6 +86,9 @@ func TestImagesCheckReportsImagesThatAMirrorLacks(t *testing.T) {
 	g.Expect(check("", ExitUsage)).To(ContainSubstring("--check needs the registry credentials"))
 }
 
+// The mirror has the kubelet's image, but its certificate is from a private CA. The check must fail on that
+// certificate, as a node would, until a TrustedRootsConfig adds the CA. The other two images are unavailable either
+// way.
 func TestImagesCheckTrustsTheConfiguredRootCAs(t *testing.T) {
 	const roots = "---\n{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: roots}, spec: {layer: Cluster, clusterName: c, " +
 		"documents: [{kind: TrustedRootsConfig, trustedRootsConfig: {name: mirror, certificates: %q}}]}}\n"

@@ -41,6 +41,8 @@ func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 	}
 }
 
+// The input has an empty line, a partial name and then a valid choice, which is the first to be accepted. At the end of
+// the input, Choose must fail instead of picking a default.
 func TestInitPromptRepeatsUntilTheAnswerIsOneOfTheChoices(t *testing.T) {
 	g := NewWithT(t)
 	disks := []string{"/dev/sda", "/dev/sdb"}
@@ -50,6 +52,8 @@ func TestInitPromptRepeatsUntilTheAnswerIsOneOfTheChoices(t *testing.T) {
 	g.Expect(console.Choose(in, io.Discard, "the disk", disks)).Error().To(MatchError(io.EOF))
 }
 
+// The only spare disk, sdb, has an MBR partition and may hold data, so init must ask for it to be named. Once it is,
+// init warns that it will be erased, and selects it by bus path because it has no serial number.
 func TestInitDoesNotAutoSelectADiskWithMBRPartitionsForLonghorn(t *testing.T) {
 	g := NewWithT(t)
 

@@ -12,6 +12,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// validate may run on untrusted manifests. It must reject small inputs that grow without bound through YAML aliases,
+// here 40 copies of 500 KiB, or through repeated references. It must also reject a patch that would copy the Secret
+// with the key of up's state onto a node.
 func TestInputsThatWouldExpandOrCopyKeysAreRejected(t *testing.T) {
 	const (
 		patch = "---\napiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: p, namespace: default}\n" +

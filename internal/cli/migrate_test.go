@@ -12,6 +12,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// The fake management cluster serves only Cluster API's v1beta1, which Ichor does not support. migrate must list the
+// Cluster API upgrades that are needed first, instead of failing with an unknown kind.
 func TestMigrateNamesTheUpgradesOfAnOldClusterAPI(t *testing.T) {
 	t.Parallel()
 

@@ -17,6 +17,9 @@ func clusterOnTalos114(t *testing.T) string {
 	return edited(t, hostCluster, "version: v1.13.6", "version: v1.14.1")
 }
 
+// modernize moves legacy v1alpha1 settings to Talos 1.14 documents. Without --write it only previews the effect. With
+// it, the patches must equal documents.yaml, which has the original comments, in the original line endings. A second
+// run changes nothing.
 func TestModernizeRewritesLegacySettingsAndKeepsComments(t *testing.T) {
 	t.Parallel()
 
@@ -82,6 +85,9 @@ func TestModernizeLeavesASectionThatWouldNotKeepItsValues(t *testing.T) {
 	}
 }
 
+// If modernize cannot verify its result, it must fail and leave even the valid files unchanged. Each key is part of the
+// error: for a Talos version before 1.14, invalid YAML, an unknown field, a missing Secret, and an input without
+// machines.
 func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 	t.Parallel()
 
@@ -105,7 +111,9 @@ func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 	}
 }
 
-// A GitOps tool may apply a rewritten patch before the TalosClusterConfig.
+// A GitOps tool may apply a rewritten patch before the rewritten TalosClusterConfig. The patch that disables the CNI
+// must then be rejected, instead of silently losing its effect. Each call of clusterOnTalos114 returns a fresh,
+// unmodernized cluster.
 func TestModernizedCNIPatchIsRejectedUntilConfigDocumentsIsSet(t *testing.T) {
 	t.Parallel()
 
@@ -118,6 +126,8 @@ func TestModernizedCNIPatchIsRejectedUntilConfigDocumentsIsSet(t *testing.T) {
 	g.Expect(out).To(MatchRegexp("error.*KubeNetworkConfig"))
 }
 
+// An adopted cluster disables the CNI and allows pods on the control plane. After modernize has rewritten both settings
+// for Talos 1.14, the folder must pass strict validation.
 func TestAModernizedFolderHasNoWarning(t *testing.T) {
 	t.Parallel()
 
@@ -136,6 +146,8 @@ func TestAModernizedFolderHasNoWarning(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(And(ContainSubstring("KubeFlannelCNIConfig"), ContainSubstring("/taints/")))
 }
 
+// An adopted worker has a legacy controller manager setting, which workers ignore. The equivalent document would be
+// invalid on a worker, so modernize must keep the setting and explain why.
 func TestModernizeWritesNoDocumentThatValidateRejects(t *testing.T) {
 	t.Parallel()
 

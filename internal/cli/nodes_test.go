@@ -50,7 +50,8 @@ func newControlPlaneMachine(name string) *clusterv1.Machine {
 	}}
 }
 
-// During a CA rotation, a node has a certificate from the old CA, and accepts clients of the new one.
+// During a CA rotation, a node has a certificate from the old CA, and accepts clients of the new one. The CLI must
+// trust that node only while the Secret in acceptedCAsSecretRef contains the old CA.
 func TestConnectNodesTrustsAcceptedCAs(t *testing.T) {
 	g := NewWithT(t)
 	old, current := newSimulatedCluster(g), newSimulatedCluster(g)

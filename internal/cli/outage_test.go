@@ -67,6 +67,8 @@ func TestValidateAndDiffRejectPatchesThatWouldCauseAnOutage(t *testing.T) {
 	}
 }
 
+// Moving the API server off the endpoint's port breaks the rule endpoint-port, so validate exits with 1. The allow
+// annotation on that patch must suffice, although a later layer's patch sets the virtual IP that makes it a conflict.
 func TestAllowAnnotationPermitsANewAPIServerPortBeforeTheVIPIsSet(t *testing.T) {
 	t.Parallel()
 

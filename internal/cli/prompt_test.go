@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/console"
 )
 
+// A line that was typed before a prompt appears must not confirm a destructive action. On a real pseudo-terminal, the
+// prompt must discard the early line and use the later answer.
 func TestOnlyAnAnswerTypedAfterTheQuestionCounts(t *testing.T) {
 	for _, tc := range []struct {
 		early, answer string

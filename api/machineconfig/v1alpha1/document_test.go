@@ -22,6 +22,9 @@ func decode(t *testing.T, source string) *machineconfigv1alpha1.Document {
 	return doc
 }
 
+// In a custom resource, a document's content is nested under a field named after its kind. TalosJSON must flatten it to
+// Talos' format and keep every explicit value, even a zero. Each case gives the custom resource's JSON, then Talos'
+// JSON.
 func TestDocumentsEncodeAsTalosJSON(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
 		"kind and version are added": {
@@ -79,6 +82,8 @@ func TestDocumentsEncodeAsTalosJSON(t *testing.T) {
 	}
 }
 
+// TalosJSON rejects a document whose kind and content do not match, or that sets a secret inline. The error names the
+// field but not its value, "hunter2". Each case gives the document, then the error.
 func TestTalosJSONEncodingReportsErrors(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
 		"no kind":       {`{"hostnameConfig":{}}`, "kind is not set"},
@@ -110,6 +115,8 @@ func TestTalosJSONEncodingReportsErrors(t *testing.T) {
 	}
 }
 
+// A Document is a union with one field for each kind. Body and Name read the field that Kind selects, and return
+// nothing if that field is not set.
 func TestConfigDocumentExposesItsContentAndName(t *testing.T) {
 	g := NewWithT(t)
 	doc := decode(t, `{"kind":"UserVolumeConfig","userVolumeConfig":{"name":"data"}}`)

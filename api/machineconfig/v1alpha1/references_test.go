@@ -29,6 +29,9 @@ func errorWithoutValue(want string) OmegaMatcher {
 	return And(MatchError(want), Not(MatchError(ContainSubstring("hunter"))))
 }
 
+// The wireguard document refers to two keys of Secret wg: "private" for its private key, and "psk" for its second
+// peer's preshared key. TalosJSON inserts the values without their final line breaks, and the document lists the JSON
+// pointers of the fields that received them.
 func TestSecretReferencesAreResolvedToTheirValues(t *testing.T) {
 	g := NewWithT(t)
 	doc := decode(t, wireguard)
@@ -45,6 +48,8 @@ func TestSecretReferencesAreResolvedToTheirValues(t *testing.T) {
 	g.Expect(doc.ResolvedSecrets()).To(Equal([]string{"/privateKey", "/peers/1/presharedKey"}))
 }
 
+// The wireguard document refers to the keys "private" and "psk" of Secret wg, whose content is data. Each missing,
+// empty or binary credential is reported by its field, and the error quotes no value.
 func TestUnresolvableReferencesAreErrors(t *testing.T) {
 	for name, tc := range map[string]struct {
 		document string
@@ -80,6 +85,8 @@ func TestUnresolvableReferencesAreErrors(t *testing.T) {
 	}
 }
 
+// The wireguard document has two Secret references. With a nil resolver, both must be reported instead of being
+// dropped.
 func TestTalosJSONWithoutAResolverReportsReferencesAsMissing(t *testing.T) {
 	_, err := decode(t, wireguard).TalosJSON(nil)
 
@@ -100,6 +107,9 @@ spec:
 
 const smallPod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"b"},"spec":{"containers":[{"image":"b","name":"b"}]}}`
 
+// A field that ends in From or SecretRef is replaced by the Talos field that it stands for, filled from a Secret or
+// ConfigMap. The field secrets lists the JSON pointers of the values that came from a Secret. pod and smallPod are Pod
+// manifests.
 func TestReferencedContentIsResolved(t *testing.T) {
 	values := func(source machineconfigv1alpha1.Source) (string, bool) {
 		byKey := map[string]string{"text": "text of " + source.Name + "\n", "pem": "a\nb\n", "pod": pod, "small": smallPod}
@@ -164,6 +174,9 @@ func TestReferencedContentIsResolved(t *testing.T) {
 	}
 }
 
+// Each case gives a document, the value that its references resolve to, and the exact error. No error may quote a
+// Secret's value, "hunter2". The document static takes a static pod from a Secret, and public takes it from a
+// ConfigMap.
 func TestInvalidReferencedContentIsAnError(t *testing.T) {
 	const static = `{"kind":"KubeStaticPodConfig","kubeStaticPodConfig":{"name":"a","podFrom":{"secretKeyRef":{"name":"s","key":"a"}}}}`
 

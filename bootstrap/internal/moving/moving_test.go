@@ -93,13 +93,16 @@ func (w *world) restore() {
 	w.Expect(w.client.Update(w.t.Context(), secret)).To(Succeed())
 }
 
-// Adding the clusterctl move label changes nothing else, and is not repeated if another controller removes the label.
+// The Labeller adds the clusterctl move label to a referenced Secret once, and keeps its other labels. It must not
+// fight a controller that removes the label. expectMovable runs it, then checks the total number of writes and the
+// Movable condition.
 func TestMoveLabelIsWrittenOnce(t *testing.T) {
 	w := newWorld(t)
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 	w.Expect(w.secret().Labels).To(Equal(map[string]string{"team": "a", label: ""}))
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 
+	// Another controller removes the label. The Labeller reports that, but does not write again, even days later.
 	for range 3 {
 		w.restore()
 		w.clock.SetTime(w.clock.Now().Add(24 * time.Hour))
@@ -114,7 +117,9 @@ func TestMoveLabelIsWrittenOnce(t *testing.T) {
 	w.Expect(w.secret().Labels).To(HaveKeyWithValue(label, "yes"))
 }
 
-// The Labeller writes nothing while a Cluster is paused, because its objects may be moving to another management cluster.
+// The Labeller writes nothing while a Cluster is paused, because its objects may be moving to another management
+// cluster. expectMovable runs it with the paused Clusters given last, and checks the total number of writes and the
+// Movable condition.
 func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w := newWorld(t)
 	w.expectMovable(0, metav1.ConditionFalse, bootstrapv1.MovePausedReason, "c")
@@ -122,8 +127,9 @@ func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
-// If RBAC or a webhook rejects the clusterctl move label, the manager continues and retries later. The condition omits
-// the text of the rejection, which may quote a Secret.
+// If RBAC or a webhook rejects the clusterctl move label, the write is retried only after rejectionRetryDelay. The
+// condition omits the text of the rejection, which may quote a Secret. expectMovable runs the Labeller, then checks the
+// total number of attempted writes and the Movable condition.
 func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 	for answer, refusal := range map[string]error{
 		"Forbidden": apierrors.NewForbidden(corev1.Resource("secrets"), "s", errors.New("its value is hunter2")),
@@ -149,7 +155,8 @@ func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 }
 
 // If writing the clusterctl move label fails with a server error, the Labeller returns an error so that the write is
-// retried. After a conflict it returns no error, and writes the label on its next run.
+// retried. After a conflict it returns no error, and writes the label on its next run. The first argument of
+// expectMovable is the total number of attempted writes.
 func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 	w := newWorld(t)
 	w.refusal = apierrors.NewInternalError(errors.New("failed calling webhook: its value is hunter2"))
@@ -165,8 +172,9 @@ func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 	w.Expect(w.secret().Labels).To(HaveKey(label))
 }
 
-// A label write that keeps failing is reported in the condition, with any other missing labels, and retried. Success
-// clears the message.
+// A label write that fails is retried on every run, but appears in the Movable condition only once it has failed for
+// ReportDelay. The message names only the Secret, because the ConfigMap already has the label. The fourth write
+// succeeds and clears the failure.
 func TestPersistentLabelFailureIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.Expect(w.client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{

@@ -18,15 +18,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A missing RBAC permission is reported immediately, with the remedy. A transient error is reported only if it
-// persists. The message changes at most twice a minute, however the failures vary.
+// A missing RBAC permission is reported immediately, with the remedy. A transient error is reported only once it has
+// lasted for ReportDelay, and a reported message stays for that long. Each try gives the time since the previous try,
+// its error, and the expected message, if any.
 func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	denied := fmt.Errorf("registries: %w", &secrets.ReadError{Object: "Secret registry", Err: apierrors.NewForbidden(resource, "x", errors.New("hunter2"))})
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	slow := fmt.Errorf("read: %w", context.DeadlineExceeded)
 
-	const right = "the controller is not allowed to read Secret registry (Forbidden): restore the RBAC permissions of its ServiceAccount"
+	const rbacHint = "the controller is not allowed to read Secret registry (Forbidden): restore the RBAC permissions of its ServiceAccount"
 
 	type try struct {
 		after time.Duration
@@ -35,15 +36,15 @@ func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 	}
 
 	tests := map[string][]try{
-		"missing permission":             {{0, denied, right}, {time.Second, denied, right}},
+		"missing permission":             {{0, denied, rbacHint}, {time.Second, denied, rbacHint}},
 		"brief failure":                  {{0, down, ""}, {time.Second, slow, ""}, {ReportDelay - 2*time.Second, down, ""}},
 		"persistent failure":             {{0, down, ""}, {ReportDelay, slow, PersistentFailure}, {time.Second, down, PersistentFailure}},
 		"recovery in between":            {{0, down, ""}, {time.Second, nil, ""}, {ReportDelay, down, ""}},
-		"different failures in sequence": {{0, denied, right}, {ReportDelay, down, PersistentFailure}, {time.Second, denied, PersistentFailure}, {ReportDelay, denied, right}},
-		"quickly alternating failures":   {{0, down, ""}, {time.Second, denied, right}, {time.Second, down, right}, {time.Second, denied, right}},
+		"different failures in sequence": {{0, denied, rbacHint}, {ReportDelay, down, PersistentFailure}, {time.Second, denied, PersistentFailure}, {ReportDelay, denied, rbacHint}},
+		"quickly alternating failures":   {{0, down, ""}, {time.Second, denied, rbacHint}, {time.Second, down, rbacHint}, {time.Second, denied, rbacHint}},
 		"conflict":                       {{0, apierrors.NewConflict(resource, "x", nil), ""}, {2 * ReportDelay, apierrors.NewConflict(resource, "x", nil), ""}},
 		"manager shutdown":               {{0, down, ""}, {ReportDelay, fmt.Errorf("read: %w", context.Canceled), ""}},
-		"unnamed request":                {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(right, "read Secret registry", "send a required request", 1)}},
+		"unnamed request":                {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(rbacHint, "read Secret registry", "send a required request", 1)}},
 	}
 
 	for name, tries := range tests {

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
 )
 
+// EnqueueGrouped collects the events with the same key for a second, and then calls the function that lists the
+// affected objects. A burst of 1,000 events must therefore cost one call and queue one request.
 func TestEachBurstOfEventsListsItsGroupOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)

@@ -39,7 +39,7 @@ func TestNextReconcileWaitsForTheCacheAfterAWrite(t *testing.T) {
 	for name, test := range map[string]struct {
 		changed, waits bool
 		fault          error
-		again          bool
+		again          bool // whether a requeue is expected
 	}{
 		"written":          {changed: true, waits: true},
 		"nothing to write": {},

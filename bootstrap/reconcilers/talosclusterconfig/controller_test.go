@@ -137,8 +137,8 @@ func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 	d.Expect(conditions.IsTrue(now, "RegistriesResolved")).To(BeTrue())
 }
 
-// An object that admission once accepted but now rejects would fail clusterctl move. Its status warns of that in
-// advance, and lists the objects that a move would leave behind.
+// Admission rejects a new TalosClusterConfig that combines clusterSelector with secretsRef, so clusterctl move could
+// not recreate this stored one. The Movable condition warns of that until the user switches to clusterName.
 func TestClusterConfigThatWouldFailAMoveIsReportedAsNotMovable(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterSelector = &metav1.LabelSelector{}

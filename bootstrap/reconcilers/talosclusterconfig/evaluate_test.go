@@ -24,8 +24,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Two Clusters must not share a user-supplied secrets bundle. Changes to the other Cluster's bundle trigger no
-// reconcile, so the reconciler requeues to repeat the check until it has copied the user's bundle.
+// Two Clusters must not share a secrets bundle. Cluster c is to use the user's Secret "mine", and "b-talos" is the
+// bundle of Cluster b. Changes to that Secret trigger no reconcile, so every evaluation must request a requeue (again)
+// until the user's bundle is copied.
 func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	g := NewWithT(t)
 	made, err := secrets.New(clock.RealClock{}, version.Newest(), secrets.WithECDSAServiceAccountKey())
@@ -63,16 +64,16 @@ func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 		g.Expect(err).NotTo(HaveOccurred())
 
 		for _, each := range all {
-			verdicts = append(verdicts, verdict{each.reason, each.again})
+			verdicts = append(verdicts, verdict{reason: each.reason, again: each.again})
 		}
 
 		return verdicts
 	}
-	is := func(reason string) gomegatypes.GomegaMatcher { return Equal([]verdict{{reason, true}}) }
+	beRequeuedWith := func(reason string) gomegatypes.GomegaMatcher { return Equal([]verdict{{reason: reason, again: true}}) }
 
-	g.Expect(found()).To(is(bootstrapv1.SecretsBundleNotCreatedReason))
+	g.Expect(found()).To(beRequeuedWith(bootstrapv1.SecretsBundleNotCreatedReason))
 	g.Expect(api.Create(t.Context(), bundle("b-talos"))).To(Succeed())
-	g.Expect(found()).To(is(bootstrapv1.SecretsBundleMismatchReason), "the other Cluster has it now")
+	g.Expect(found()).To(beRequeuedWith(bootstrapv1.SecretsBundleMismatchReason), "the other Cluster has it now")
 	g.Expect(api.Delete(t.Context(), other)).To(Succeed())
-	g.Expect(found()).To(is(bootstrapv1.SecretsBundleNotCreatedReason), "the other Cluster is gone")
+	g.Expect(found()).To(beRequeuedWith(bootstrapv1.SecretsBundleNotCreatedReason), "the other Cluster is gone")
 }

@@ -14,16 +14,17 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A status update requeues a TalosClusterConfig when its status first reports that no Cluster matches, because a
-// Cluster may have been created since the reconcile read them. Other status updates cause no requeue.
+// A status update requeues a TalosClusterConfig when it first reports that no Cluster matches, because a Cluster may
+// have been created since the reconcile read them. Other status updates cause no requeue, but a resync, which keeps the
+// resource version, does.
 func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.T) {
-	with := func(version string, conditions ...metav1.Condition) *bootstrapv1.TalosClusterConfig {
+	atVersion := func(version string, conditions ...metav1.Condition) *bootstrapv1.TalosClusterConfig {
 		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: 1, ResourceVersion: version}}
 		config.Status.Conditions = conditions
 
 		return config
 	}
-	of := func(reason, message string) metav1.Condition {
+	condition := func(reason, message string) metav1.Condition {
 		return metav1.Condition{Type: bootstrapv1.SecretsBundleAvailableCondition, Status: metav1.ConditionFalse, Reason: reason, Message: message}
 	}
 
@@ -31,12 +32,12 @@ func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.
 		before, now *bootstrapv1.TalosClusterConfig
 		want        bool
 	}{
-		"the first report":                    {with("1"), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "which has no Clusters")), true},
-		"its Cluster is deleted":              {with("1", of("Another", "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), true},
-		"another Cluster exists":              {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), false},
-		"its Cluster is created":              {with("1", of(bootstrapv1.SecretsBundleNoClusterReason, "")), with("2", of("Another", "")), false},
-		"the first report, with its Clusters": {with("1"), with("2", of("Another", "")), false},
-		"periodic resync":                     {with("1", of("Another", "")), with("1", of("Another", "")), true},
+		"the first report":                    {atVersion("1"), atVersion("2", condition(bootstrapv1.SecretsBundleNoClusterReason, "which has no Clusters")), true},
+		"its Cluster is deleted":              {atVersion("1", condition("Another", "")), atVersion("2", condition(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), true},
+		"another Cluster exists":              {atVersion("1", condition(bootstrapv1.SecretsBundleNoClusterReason, "")), atVersion("2", condition(bootstrapv1.SecretsBundleNoClusterReason, "there is b")), false},
+		"its Cluster is created":              {atVersion("1", condition(bootstrapv1.SecretsBundleNoClusterReason, "")), atVersion("2", condition("Another", "")), false},
+		"the first report, with its Clusters": {atVersion("1"), atVersion("2", condition("Another", "")), false},
+		"periodic resync":                     {atVersion("1", condition("Another", "")), atVersion("1", condition("Another", "")), true},
 	}
 
 	for name, test := range tests {

@@ -13,6 +13,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
+// An IPAddressClaim is usable only if this Machine owns it, it is not being deleted, it is for the requested pool, and
+// it has an address. Each case edits a usable claim, and its key is a pattern for the reason that whyUnusable returns.
 func TestOnlyTheMachinesOwnClaimGivesItAnAddress(t *testing.T) {
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "w-1", UID: "now"}}
 	wanted := bootstrapv1.AddressClaim{Name: "lan", PoolRef: bootstrapv1.AddressPoolReference{Kind: "Pool", Name: "a"}}

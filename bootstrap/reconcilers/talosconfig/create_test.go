@@ -41,7 +41,8 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 	always := func(err error) func(string) error { return func(string) error { return err } }
 
 	tests := map[string]struct {
-		// answer is the API server's response to the request that includes the Secret's value.
+		// answer returns the API server's response to a request with the given Secret value. The repeated request has the
+		// placeholder "-". want is the condition's message, which is empty unless the request was rejected.
 		answer func(value string) error
 		want   string
 	}{
@@ -126,24 +127,26 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 	}
 }
 
-// After an attempt to create the data Secret, conditions no longer report waiting. More specific conditions are kept.
+// If a render ends in an error, explain reports that the bootstrap data Secret could not be created, without quoting
+// the error. It adds nothing after a conflict, or if a more specific failure is already reported. Each case gives the
+// conditions so far, the error, and the expected conditions.
 func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}
 	down := fmt.Errorf("secret c-talos: create: %w", apierrors.NewInternalError(errors.New("failed calling webhook: hunter2")))
 	refused := outcome{dataSecret: falseState("NotAvailable", "The API server rejected Secret w-1: no team")}
-	made := outcome{bundle: trueState("Available", ""), rendered: trueState("ConfigRendered", "")}
-	yet := falseState("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
-	behind := apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "c-talos", errors.New("hunter2"))
+	rendered := outcome{bundle: trueState("Available", ""), rendered: trueState("ConfigRendered", "")}
+	retrying := falseState("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
+	conflict := apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "c-talos", errors.New("hunter2"))
 
 	tests := map[string]struct {
 		done outcome
 		err  error
 		want outcome
 	}{
-		"nothing was observed":            {outcome{}, down, outcome{dataSecret: yet}},
-		"rendered, and cannot be written": {made, down, outcome{dataSecret: yet, bundle: made.bundle, rendered: made.rendered}},
-		"no connection":                   {outcome{}, errors.New("dial: hunter2"), outcome{dataSecret: yet}},
-		"another manager won the race":    {outcome{}, fmt.Errorf("own: %w", behind), outcome{}},
+		"nothing was observed":            {outcome{}, down, outcome{dataSecret: retrying}},
+		"rendered, and cannot be written": {rendered, down, outcome{dataSecret: retrying, bundle: rendered.bundle, rendered: rendered.rendered}},
+		"no connection":                   {outcome{}, errors.New("dial: hunter2"), outcome{dataSecret: retrying}},
+		"another manager won the race":    {outcome{}, fmt.Errorf("own: %w", conflict), outcome{}},
 		"refused":                         {refused, down, refused},
 		"paused in the meantime":          {outcome{}, nil, outcome{}},
 	}
@@ -156,7 +159,8 @@ func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	}
 }
 
-// A MachinePool's data Secret that could not be written is reported as stale, unless another reconcile is imminent.
+// A failed update of a MachinePool's bootstrap data Secret is retried, and reported without quoting the response. After
+// a conflict or a deletion there is no message, because another reconcile is imminent.
 func TestFailedPoolSecretUpdateIsReported(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "pool"}, Data: map[string][]byte{dataKey: []byte("x")}}

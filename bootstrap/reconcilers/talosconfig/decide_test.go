@@ -16,7 +16,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// contract: the order of the preconditions, and the ownership of an existing Secret with the same name.
+// contract: the order of the preconditions, and the ownership of an existing Secret with the same name. Each case
+// changes an observation in which TalosConfig w1 is ready for its first render, and names the expected action on its
+// bootstrap data Secret: "keep" it, "refresh" its content, "claim" it by restoring its owner and label, "adopt" a
+// user's data unchanged, "refuse" a name that is taken, or "forgo" a lost Secret that a joined machine no longer needs.
 func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 	secretOf := func(refs ...metav1.OwnerReference) *corev1.Secret {
 		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{

@@ -17,6 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A TalosConfig's status repeats three annotations of its bootstrap data Secret, which anyone may have edited. Values
+// that the CRD would reject are dropped, so that the status can still be written. longest gives an input the maximum
+// field lengths, and an input without a name gets the Secret's.
 func TestOnlyAnnotationValuesWithinCRDLimitsAreCopiedToStatus(t *testing.T) {
 	hash := strings.Repeat("0a", 32)
 	good := bootstrapv1.RenderedInput{Kind: "Machine", Name: "w-1", Generation: new(int64(1)), Layer: "Base"}

@@ -23,7 +23,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A render that alternates between RBAC errors and timeouts does not cause a status write on every attempt.
+// If a render alternates between RBAC errors and server errors, its message must not change on every attempt. The first
+// RBAC error is shown at once; after that, the message changes only once ReportDelay has passed. Each try gives the
+// time since the previous one, its error, and part of the message.
 func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	denied := apierrors.NewForbidden(schema.GroupResource{Resource: "secrets"}, "registry", errors.New("hunter2"))
@@ -80,7 +82,8 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 	}
 }
 
-// No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
+// While a bundle's CAs are not yet valid, its condition is True but has a message. No watch event signals that they
+// have become valid, so only that state causes a requeue. An invalid bundle causes none, because its Secret is watched.
 func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
 		t.Run(message, func(t *testing.T) {
@@ -94,8 +97,9 @@ func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	}
 }
 
-// When an action fails for a reason other than user input, the conditions that depend on it report the failure and the
-// remedy, without quoting the error. Other conditions are unchanged.
+// When an action fails for a reason other than user input, the condition that depends on it reports the failure and the
+// remedy, without quoting the error. The actions create (render), update (refresh), take ownership of (claim) or leave
+// (keep) the bootstrap data Secret; nil means that the reconcile failed before choosing one.
 func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	denied := fmt.Errorf("resolve: %w", &secrets.ReadError{
@@ -103,7 +107,7 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 	})
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}, Data: map[string][]byte{dataKey: []byte("x")}}
 
-	const right = "is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
+	const rbacHint = "is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
 
 	tests := map[string]struct {
 		next  action
@@ -116,11 +120,11 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 		// failure and once the failure has persisted. An empty string means that nothing is reported.
 		atOnce, later, condition string
 	}{
-		"render is forbidden":                    {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"render is forbidden":                    {render{}, denied, false, rbacHint, rbacHint, bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"render times out":                       {render{}, down, false, "see the controller logs for the error", "see the controller logs for the error", bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"pool is forbidden":                      {refresh{secret}, denied, true, right, right, bootstrapv1.TalosConfigConfigRenderedCondition},
+		"pool is forbidden":                      {refresh{secret}, denied, true, rbacHint, rbacHint, bootstrapv1.TalosConfigConfigRenderedCondition},
 		"pool times out":                         {refresh{secret}, down, true, "", reporting.PersistentFailure, bootstrapv1.TalosConfigConfigRenderedCondition},
-		"nothing observed, forbidden":            {nil, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"nothing observed, forbidden":            {nil, denied, false, rbacHint, rbacHint, bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"nothing observed, timeout":              {nil, down, false, "", reporting.PersistentFailure, bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"restored machine, timeout":              {claim{secret}, down, false, "", reporting.PersistentFailure, bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"a machine that has its Secret":          {keep{secret}, down, true, "", "", ""},

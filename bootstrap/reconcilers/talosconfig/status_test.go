@@ -19,6 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A condition's message lists the distinct errors in sorted order: at most five, each cut to 1024 bytes at a rune
+// boundary.
 func TestErrorMessagesAreFormattedForConditions(t *testing.T) {
 	faults := func(texts ...string) []*machineconfig.Error {
 		all := make([]*machineconfig.Error, len(texts))

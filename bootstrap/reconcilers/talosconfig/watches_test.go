@@ -100,6 +100,10 @@ func watchedWorld(t *testing.T) client.Client {
 	return builder.WithObjects(tunnel).Build()
 }
 
+// An event enqueues the TalosConfigs that the object affects. Cluster a (site=lab) has a-cp, a-worker, and, with
+// pool=gpu and a reference to the patch "by-reference", a-gpu, a-done and the MachinePool's a-pool. Cluster b has
+// b-worker. a-done already has its bootstrap data, so changed settings do not enqueue it. Cluster a's settings refer to
+// the Secrets "registry" and "mine", and its GPU machines' patch to the Secret "wireguard".
 func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 	named := func(name string, labels ...string) metav1.ObjectMeta {
 		meta := metav1.ObjectMeta{Namespace: "ns", Name: name}
@@ -184,7 +188,8 @@ func TestWatchesEnqueueTheAffectedConfigs(t *testing.T) {
 	}
 }
 
-// contract: --watch-filter selects by label.
+// contract: --watch-filter selects by label. No TalosConfig of Cluster a has the watch label, so an event on that
+// Cluster enqueues none. An empty filter selects every object.
 func TestWatchFilterSelectsByLabel(t *testing.T) {
 	g := NewWithT(t)
 	r := &Reconciler{Client: watchedWorld(t), WatchFilter: "mine"}

@@ -54,6 +54,8 @@ func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 	}}
 	elsewhere.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"node.cluster.x-k8s.io/slot": "w-0002"}}
 
+	// Of the three Machines, two get the patch "tunnel", which needs the Secret. A survey renders all three and returns
+	// each patch's findings.
 	w := newWorld(t, 3, tunnel, elsewhere, everywhere, &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "wireguard", UID: "wireguard"},
 		Data:       map[string][]byte{"private": []byte("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")},
@@ -96,6 +98,7 @@ func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 	w.Expect(made.patches["everywhere"].selected).To(BeEquivalentTo(3))
 	w.Expect(made.patches["everywhere"].rendered).To(BeEquivalentTo(1))
 
+	// Once the Secret is readable, the old survey is still reused until the delay settle has passed.
 	// No watch event signals that the Secret is readable again, so only the requeue finds out.
 	live.denied = false
 	again, _ := w.survey(elsewhere)
@@ -109,8 +112,8 @@ func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 	w.Expect(again.patches["everywhere"].rendered).To(BeEquivalentTo(3))
 }
 
-// If a patch is invalid for one Machine while other inputs cannot be read, the Valid condition reports both: the read
-// failure must not hide the known error.
+// If a patch is invalid for one Machine while other inputs cannot be read, the Valid condition reports both the error,
+// "it is wrong", and the read failure, "it may not be read". The read failure must not hide the known error.
 func TestPatchErrorIsReportedDespiteUnreadableInputs(t *testing.T) {
 	found := &findings{parsed: machineconfig.ParsePatch(sysctl("a", "kernel.a")), selected: 2, rendered: 1, failed: 1, groups: 1, unread: errors.New("down")}
 	found.own.Add("Machine w-1", "it is wrong")

@@ -93,7 +93,8 @@ func (w *world) survey(patch *bootstrapv1.TalosConfigPatch) (*survey, time.Durat
 	return got, wait
 }
 
-// All patches in a namespace share one pass that renders its machines. The pass is rate limited, however much changes.
+// All patches in a namespace share one survey, a pass that renders its machines. However much changes, a new survey
+// runs only once the interval settle has passed. w.survey returns the current survey, or nil and the time to wait.
 func TestPatchesInANamespaceShareOneRenderPass(t *testing.T) {
 	a, b := sysctl("a", "kernel.a"), sysctl("b", "kernel.b")
 	w := newWorld(t, 2, a, b)
@@ -134,7 +135,9 @@ func TestPatchesInANamespaceShareOneRenderPass(t *testing.T) {
 	w.Expect(fifth).NotTo(BeIdenticalTo(third))
 }
 
-// Editing a patch updates its status at once. Only changes to related objects are batched.
+// Changes to related objects are batched for the interval settle, but an edited patch waits only for a fraction of it,
+// so that its author gets prompt feedback. w.survey returns the evaluation of the namespace's patches, or the time to
+// wait for it.
 func TestChangedPatchIsEvaluatedWithoutTheBatchingDelay(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 1, a, sysctl("b", "kernel.b"))
@@ -157,7 +160,8 @@ func TestChangedPatchIsEvaluatedWithoutTheBatchingDelay(t *testing.T) {
 	w.Expect(second.patches["a"].parsed.Object().Generation).To(Equal(int64(2)))
 }
 
-// If every machine in a namespace differs, only some are rendered, and the patch's status does not claim that all are valid.
+// At most maxRendered (256) distinct configurations are rendered to check a patch. Here all 260 Machines differ, so the
+// patch's status must report a partial check instead of claiming that all are valid.
 func TestPatchStatusIsPartialWithTooManyDistinctMachines(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, maxRendered+4, a)
@@ -180,7 +184,8 @@ func TestPatchStatusIsPartialWithTooManyDistinctMachines(t *testing.T) {
 	w.Expect(*a.Status.Machines.Selected).To(Equal(int32(maxRendered + 4)))
 }
 
-// If no machine renders, the patch's status reports the render errors, not a lack of machines.
+// The patch "broken" refers to a missing Secret, so none of the seven Machines renders. Even the patch "good" must then
+// report that error once, with its source and the first five Machines, instead of a lack of machines.
 func TestRenderFailureOnAllMachinesIsReported(t *testing.T) {
 	broken := sysctl("broken", "kernel.a")
 	broken.Spec.Documents = []machineconfigv1alpha1.Document{{
@@ -239,7 +244,9 @@ func TestPatchStatusUsesEachMachinesPinnedContract(t *testing.T) {
 	w.Expect(made.patches["a"].foreign.String()).To(ContainSubstring("config contract v1.14 does not support kernel arguments"))
 }
 
-// A joined machine is assumed to run its bootstrap config, unless the record of its running config differs.
+// A patch counts as applied on a joined Machine that runs its current generation. The Machine's RunningInputsAnnotation
+// tells which generation that is. Without the annotation, the Machine is assumed to run its bootstrap config. join
+// takes the Machine's name and that annotation.
 func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 3, a)

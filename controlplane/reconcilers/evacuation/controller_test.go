@@ -101,6 +101,8 @@ func controlPlaneWithNodeOperations(filter string) *controlplanev1.TalosControlP
 	return tcp
 }
 
+// The first watch filter label on the Cluster, its control plane or its TalosStorage, in that order, decides which
+// manager protects the cluster's storage. The reconciler runs with the filter thisManager.
 func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 	for name, test := range map[string]struct {
 		cluster, controlPlane, storage string // their watch filter labels; unlabeled if omitted
@@ -128,7 +130,8 @@ func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 }
 
 // The ClusterCache ignores an unlabeled Cluster of a filtered manager, and may not be connected yet. The manager then
-// uses the kubeconfig.
+// looks for Longhorn through the kubeconfig. Of two consecutive reconciles only the first may query the workload
+// cluster, and both requeue after HealthInterval.
 func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T) {
 	var queried atomic.Bool
 

@@ -16,7 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
-// While a cluster has no local volumes, its Machines carry only a standby hook. Deleting a Machine checks for volumes again.
+// While a cluster has no local volumes, its Machines carry only a standby hook. Deleting a Machine checks for volumes
+// again: it gets both deletion hooks if one is found, and none otherwise. If the check fails, the standby hook stays,
+// unless the workload API is known to be down.
 func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T) {
 	volume, claim := storagetest.LocalVolume("db", commonName)
 	standbyHook := Equal(map[string]string{preDrainHook: standbyValue})
@@ -54,6 +56,9 @@ func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T)
 	}
 }
 
+// If the workload cluster could never be searched for volumes, a deleted Machine may hold data, so it keeps a pre-drain
+// hook. Its condition gives the error and the command that removes the hook. The hook is removed once a search succeeds
+// and finds nothing.
 func TestDeletionWaitsForTheFirstSearch(t *testing.T) {
 	g := NewWithT(t)
 	machine := newMachine()
@@ -76,6 +81,8 @@ func TestDeletionWaitsForTheFirstSearch(t *testing.T) {
 	g.Expect(machine.Annotations).To(BeEmpty())
 }
 
+// The Cluster has another provider's control plane, and the Machine's node has a local volume. The Machine gets storage
+// deletion hooks only if its TalosConfig is of Ichor's API group.
 func TestWithAnotherControlPlaneOnlyIchorsMachinesGetHooks(t *testing.T) {
 	for group, protected := range map[string]bool{bootstrapv1.GroupVersion.Group: true, "bootstrap.cluster.x-k8s.io": false} {
 		t.Run(group, func(t *testing.T) {

@@ -60,6 +60,8 @@ func schedulableLonghornNodeW1(t *testing.T) *unstructured.Unstructured {
 		"{apiVersion: longhorn.io/v1beta2, kind: Node, metadata: {namespace: longhorn, name: w1}, spec: {allowScheduling: true, evictionRequested: false}}")
 }
 
+// Each action of a Machine's deletion sets two flags on its Longhorn node. Waiting changes nothing, evicting disables
+// scheduling and requests eviction, yielding undoes both, and allowing the drain only disables scheduling.
 func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) {
 	g := NewWithT(t)
 	node := schedulableLonghornNodeW1(t)
@@ -80,8 +82,9 @@ func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) 
 	}
 }
 
-// The Machine of node w1 is deleted, and Longhorn responds to the update with err. A node that is not up gets no
-// replicas anyway, but a timeout while managers run makes the state uncertain. The default strategy is Evict.
+// Before node w1 is deleted, scheduling is disabled on its Longhorn node, and here that update fails with err. The
+// failure holds the deletion if w1 is up and could get new replicas, or if running Longhorn managers time out, which
+// leaves the state uncertain. With the strategy None it is ignored.
 func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T) {
 	forbidden := apierrors.NewForbidden(schema.GroupResource{}, "w1", errors.New("down"))
 	invalid := apierrors.NewInvalid(schema.GroupKind{}, "w1", nil)
@@ -159,6 +162,8 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 	}
 }
 
+// Lease entries that count as Evacuating use up the limit on concurrent storage evacuations. A worker's deletion always
+// counts and an upgrade never does. A control-plane deletion counts only while its Machine has a storage hook.
 func TestControlPlaneDeletionUsesTheStorageBudgetOnlyWhileItHasAHook(t *testing.T) {
 	// deleted lists the deleting Machines that still have a storage hook. Evacuating entries use the budget.
 	seen := &observation{deleted: []*clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Name: "at-hook"}}}}
@@ -229,6 +234,8 @@ func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
 	g.Expect(disruption.Read(t.Context(), r.Client, cluster)).To(HaveField("Entries", BeEmpty()))
 }
 
+// The disruption lease is read from the cache, unless a Machine is being deleted, which must not proceed on a stale
+// lease. The APIReader always fails here, so an error shows a live read.
 func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
 	g := NewWithT(t)
 	r := &Reconciler{Client: newClient(), APIReader: unreachableAPI()}

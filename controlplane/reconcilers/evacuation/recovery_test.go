@@ -57,8 +57,9 @@ func TestSearchForReinstalledNodesRepeatsOnlyAfterAFailureOrANewlyJoinedMachine(
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed(), "no other Machine has joined, so it is not searched")
 }
 
-// A recovery of a reinstalled node's disks is in progress. Longhorn's state is read through the cache, which is
-// unreachable at first.
+// The recovery of a reinstalled node's disks ends only when the search for replaced disks succeeds, Longhorn's cached
+// state shows nothing left to do, and a fresh read confirms it. The last argument of advanceRecovery is the client for
+// the search. Longhorn's state comes from cache.remote.
 func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
 	g := NewWithT(t)
 	cache := &connectedCache{remote: unreachableAPI()}
@@ -110,6 +111,8 @@ func TestSearchForDegradedVolumesRepeatsWhileAnOperationAwaitsRebuildsAndOnceMor
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(MatchError(errUnreachable), "the operation may have degraded a volume after the last search")
 }
 
+// The storage reconciler may be able to resolve what an operation waits for. It is triggered when the plan's reason
+// changes to StorageUnsafe, but not while it stays so or when it changes back.
 func TestPlanThatBeginsToWaitForStorageStartsAReconcile(t *testing.T) {
 	plan := func(reason string) *controlplanev1.TalosControlPlane {
 		tcp := &controlplanev1.TalosControlPlane{}

@@ -121,13 +121,18 @@ func (m *management) store(record string) {
 	}})).To(Succeed())
 }
 
+// A workload cluster records which management cluster is its holder, and all others pause their Cluster. An etcd
+// restore brings back the snapshot's record, which the restoring manager, m, must replace. It does so only once, and
+// yields to a later take-over.
 func TestRestoreReplacesTheHolderOfTheSnapshotOnce(t *testing.T) {
 	m := newHolder(t)
 
 	m.api.down = true
+	// m, whose Cluster has the UID "own", restores etcd while the workload API is down.
 	m.annotate(controlplanev1.RestoredAnnotation, "own")
 	m.Expect(m.manages()).To(BeTrue())
 
+	// The API returns with the snapshot's record, which names the holder "other".
 	m.store(otherRecord)
 	m.api.down = false
 	m.Expect(m.manages()).To(BeTrue())
@@ -137,6 +142,9 @@ func TestRestoreReplacesTheHolderOfTheSnapshotOnce(t *testing.T) {
 	m.Expect(m.pauses()).To(BeTrue())
 }
 
+// A manager pauses a Cluster whose record, stored in the workload cluster, names another holder. The take-over
+// annotation must work even while the record is unreachable. Its value names the holder's term that it ends, so it
+// cannot overrule a later holder.
 func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	m := newHolder(t)
 	alarm := func() float64 { return testutil.ToFloat64(heldElsewhereGauge) }
@@ -148,6 +156,7 @@ func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	m.Expect(m.pauses()).To(BeTrue())
 	m.Expect(alarm()).To(Equal(1.0))
 
+	// The user takes the cluster over during the outage, which clears the gauge.
 	m.annotate(controlplanev1.TakeOverAnnotation, "term-1")
 	m.Expect(m.manages()).To(BeTrue())
 	m.Expect(alarm()).To(BeZero())
@@ -155,6 +164,7 @@ func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	m.api.down = false
 	m.Expect(m.manages()).To(BeTrue())
 
+	// The previous holder now pauses, until the user hands the cluster back to it.
 	other := newManagement(t, m.api, "other", nil)
 	m.Expect(other.pauses()).To(BeTrue())
 	other.annotate(controlplanev1.TakeOverAnnotation, "term-2")
@@ -183,6 +193,9 @@ func TestOwnerOverrulesAnyRecord(t *testing.T) {
 	}
 }
 
+// The user has given m the cluster with a take-over annotation that names its Cluster's UID, "own". A copy of that
+// Cluster in another management cluster becomes the holder while m is idle. As soon as m checks whether it has lost the
+// cluster, it reclaims it, so the copy has lost it before m acts.
 func TestOwnerStopsItsCopyBeforeItActs(t *testing.T) {
 	m := newHolder(t)
 	m.annotate(controlplanev1.TakeOverAnnotation, "own")
@@ -216,6 +229,8 @@ func TestDeletionOfAnotherHoldersClusterWaitsUntilTheOwnerOverrules(t *testing.T
 	}
 }
 
+// The holder's name comes from a record in the workload cluster, and is shown next to a command that users paste.
+// Quotes, shell metacharacters and control characters must become underscores, and a long name must be cut.
 func TestNameOfTheHolderStaysText(t *testing.T) {
 	m := newHolder(t)
 	m.store(fmt.Sprintf(`{"id":"x","lineage":"x","name":%q}`, "a\".\n'b' $c `d` <e> |; \u202e"+strings.Repeat("f", 5000)))

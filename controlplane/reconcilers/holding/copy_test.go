@@ -42,6 +42,9 @@ func (m *management) recordVersion() string {
 	return stored.ResourceVersion
 }
 
+// m is the management cluster that holds a workload cluster, and copied has a copy of its Cluster, as after restoring a
+// backup. A running holder objects to the copy with one write to the record. The copy then stays paused, even if the
+// holder pauses too, until the user takes the cluster over.
 func TestLiveHolderObjectsToItsCopyOnce(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.setPaused(true)
@@ -63,6 +66,9 @@ func TestLiveHolderObjectsToItsCopyOnce(t *testing.T) {
 	m.Expect(copied.manages()).To(BeTrue())
 }
 
+// m is the management cluster that holds a workload cluster, and copied has a copy of its Cluster. The copy becomes the
+// holder if m does not object for three minutes. An outage of the workload API restarts the wait, because m cannot
+// object during it.
 func TestCopySucceedsAHolderThatCouldHaveObjected(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.Expect(copied.managesAfter(2 * time.Minute)).To(BeFalse())
@@ -77,6 +83,8 @@ func TestCopySucceedsAHolderThatCouldHaveObjected(t *testing.T) {
 	m.Expect(m.pauses()).To(BeTrue())
 }
 
+// A copy of the holder's Cluster from an older backup has only the lineage annotation. Like any other copy, it must
+// give the holder three minutes to object before it manages the cluster.
 func TestCopyFromBeforeTheHolderAnnotationWaitsToo(t *testing.T) {
 	m := newHolder(t)
 	copied := newManagement(t, m.api, "copy", map[string]string{controlplanev1.LineageAnnotation: "own"})
@@ -85,6 +93,8 @@ func TestCopyFromBeforeTheHolderAnnotationWaitsToo(t *testing.T) {
 	m.Expect(copied.managesAfter(2 * time.Minute)).To(BeTrue())
 }
 
+// clusterctl move pauses the holder's Cluster (m), creates a paused copy in another management cluster, and unpauses
+// the copy. The copy must then manage the cluster at once, without the usual wait for an objection.
 func TestTargetOfAMoveDoesNotWait(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.setPaused(true)
@@ -95,6 +105,8 @@ func TestTargetOfAMoveDoesNotWait(t *testing.T) {
 	m.Expect(copied.manages()).To(BeTrue())
 }
 
+// A restore drill creates an unpaused copy of the holder's Cluster in another management cluster. Unlike the target of
+// a move, that copy must never manage the cluster, even if the holder (m) is paused.
 func TestPausedHolderObjectsToADrill(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.setPaused(true)
@@ -106,6 +118,8 @@ func TestPausedHolderObjectsToADrill(t *testing.T) {
 	m.Expect(copied.managesAfter(time.Hour)).To(BeFalse())
 }
 
+// While the workload API is down, a copy of the holder's Cluster cannot tell whether the holder (m) is still running.
+// The copy pauses and m continues, until the user sets the take-over annotation on the copy.
 func TestCopyThatCannotReachTheClusterNeedsATakeOver(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.api.down = true
@@ -118,6 +132,8 @@ func TestCopyThatCannotReachTheClusterNeedsATakeOver(t *testing.T) {
 	m.Expect(copied.manages()).To(BeTrue())
 }
 
+// A copy of the holder's Cluster normally takes over if the holder (m) does not object. A deleted copy must stay paused
+// instead, or its deletion would destroy the running cluster.
 func TestDeletedCopyNeverBecomesTheHolder(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.Expect(copied.pauses()).To(BeTrue())

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
+// Each case changes a Machine, and Want is whether the update triggers a reconcile of its node operations. Status
+// fields that no operation reads, such as the phase, must not.
 func TestOnlyChangesThatConcernOperationsWakeAMachine(t *testing.T) {
 	scopetest.Variants[bool]{
 		"other status":       {Given: func(f *scopetest.Fixture) { f.Machine.Status.Phase = "Running" }, Want: false},

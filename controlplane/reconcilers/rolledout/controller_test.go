@@ -24,6 +24,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
+// The RolledOut condition of a settings object tells GitOps tools whether its current generation has reached the nodes.
+// It is pending until the plan and the control plane's status cover the edit, then follows them, and stays done during
+// later rollouts. publish takes the reasons of the plan and of that status.
 func TestSettingFollowsTheRolloutOfItsGeneration(t *testing.T) {
 	const (
 		upToDate, running, failed = controlplanev1.PlanUpToDateReason, controlplanev1.PlanOperationRunningReason, controlplanev1.OperationFailedReason

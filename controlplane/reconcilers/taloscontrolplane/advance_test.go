@@ -113,6 +113,7 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 
 	w := newStartingPlane()
 
+	// cp-0 is healthy, and cp-2 is starting and does not respond yet. Each reconcile advances the clock.
 	for w.clock.Since(w.created) < 2*time.Minute {
 		w.reconcile(t.Context(), true)
 	}
@@ -121,6 +122,7 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 		t.Errorf("in two minutes a healthy node is probed %d times, and a starting one %d times", healthy, starting)
 	}
 
+	// cp-2 begins to respond.
 	w.nodes.responses["cp-2"] = talos.Node{Stage: talos.StageBooting}
 	begin := w.clock.Now()
 
@@ -132,6 +134,7 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 
 	check.EqualIn(t, "the observed stage", talos.StageBooting, w.plane.views["cp-2"].node.Stage)
 
+	// After two hours without becoming healthy, cp-2 is probed only about every 20 seconds.
 	w.clock.Step(2 * time.Hour)
 	w.nodes.polls = map[string]int{}
 
@@ -162,6 +165,7 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 			t.Parallel()
 
 			w := newStartingPlane()
+			// cp-2 is the deleted Machine, and its node does not respond yet. cp-0 is healthy.
 			w.deleting = &test.deleting
 
 			for w.clock.Since(w.created) < time.Minute {
@@ -176,6 +180,7 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 				t.Errorf("the unreachable node is probed %d times alone, each time until the timeout", alone)
 			}
 
+			// Once cp-2 responds, the frequent probes no longer include the healthy nodes.
 			w.nodes.responses["cp-2"] = talos.Node{Stage: talos.StageRunning}
 			w.reconcile(t.Context(), true)
 

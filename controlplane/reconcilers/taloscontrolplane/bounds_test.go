@@ -39,6 +39,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	planLimit := status["plan"].Properties["message"].MaxLength
 	conditionLimit := status["conditions"].Items.Schema.Properties["message"].MaxLength
 
+	// Add 40 Machines, and fill every string that reaches a message with 160,000 characters.
 	long := strings.Repeat("endless ", 20_000)
 	seen := healthyPlane()
 
@@ -68,6 +69,8 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	seen.nodes = bootstrapStub{}
 	seen.evaluateHealth(0)
 
+	// Check the Machines' conditions. Cluster API's summaries repeat the readiness gates' messages, so those may use only
+	// half the limit.
 	for _, m := range seen.machines {
 		remediation(m.object, &controlplane.RemediationNote{Machine: m.object.Name, Reason: "X", Message: long})(m.object)
 
@@ -88,6 +91,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 		}
 	}
 
+	// Check the control plane's plan and conditions.
 	seen.secretsErr = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(long)}
 	setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: long}, errors.New("fault "+long))
 

@@ -85,10 +85,9 @@ func combine(changes ...func(*observation)) func(*observation) {
 	}
 }
 
-// The control plane's conditions depend only on its current state: each reason is set whichever state came before, and
-// cleared when its cause ends.
-//
-// contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist.
+// contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist. Each
+// case changes a healthy control plane of three Machines, and gives the start of one condition as "status reason:
+// message". withCondition sets a condition, with its status and message, on the Machines with the given numbers.
 func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 	const (
 		available          = controlplanev1.AvailableCondition
@@ -312,8 +311,8 @@ func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	}
 }
 
-// The helper each calls its function for every machine even if some calls fail, and returns all the errors. A conflict
-// causes a requeue.
+// forEachMachine calls its function for every Machine even if some calls fail, and returns all the errors, which the
+// plan's message then lists. A conflict among them stays recognizable, so that it causes a requeue.
 func TestEveryMachineErrorIsReported(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{}, "b", errors.New("changed"))
 	fails := map[string]error{"a": errors.New("a is refused"), "c": errors.New("c is refused")}

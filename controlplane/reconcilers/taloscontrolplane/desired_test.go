@@ -107,6 +107,8 @@ func TestStatusVersionsAreSortedAndUseTheKubeletVersionOverTheSpec(t *testing.T)
 	}
 }
 
+// status.plan.since shows how long the control plane has been in one state, so a new message alone must not reset it.
+// The third argument of setPlan is a failure, which is appended to the message up to maxMessage bytes.
 func TestPlanTimestampChangesOnlyWithItsActionOrReason(t *testing.T) {
 	tcp := planeWith(nil)
 	begin := time.Unix(1000, 0).UTC()

@@ -39,7 +39,8 @@ func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 
 	tests := map[string]struct {
 		nodes []func(*talos.Node)
-		// want lists, for each Machine, whether Talos is healthy and whether the node is shutting down.
+		// want lists, for each Machine, the status of its TalosHealthy condition, then "steady" if its node is known not to
+		// be shutting down.
 		want []string
 	}{
 		"all are ready":                         {[]func(*talos.Node){ready, ready}, []string{"True steady", "True steady"}},

@@ -70,7 +70,8 @@ func TestRejectedMachineLeavesNothingBehind(t *testing.T) {
 }
 
 // If the manager cannot tell whether a Machine was created, it keeps the TalosConfig and infrastructure machine, and
-// deletes them once they are old.
+// deletes them once they are older than sweepAge. hasDependents counts those pairs; fails and reconcile take a number
+// of reconciles.
 func TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay(t *testing.T) {
 	f := newFixture(t)
 	f.setProvisioned(false)
@@ -81,6 +82,7 @@ func TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay(t *testing.T)
 	f.fails(1)
 	f.hasDependents(1)
 
+	// The next attempt succeeds, with a second pair.
 	f.r.Client = f.store
 	f.Expect(f.reconcile(1)).Error().NotTo(HaveOccurred())
 	f.Expect(f.machines()).To(HaveLen(1))

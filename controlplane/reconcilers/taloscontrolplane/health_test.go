@@ -45,7 +45,9 @@ func healthyNode() talos.Node {
 
 func inWords(c metav1.Condition) string { return string(c.Status) + " " + c.Reason + ": " + c.Message }
 
-// contract: a control-plane Machine reports the health of its API server, controller manager, scheduler and etcd member.
+// contract: a control-plane Machine reports the health of its API server, controller manager, scheduler and etcd
+// member. Each case changes what a healthy node reports, and lists only the conditions that then differ, as "status
+// reason: message".
 func TestMachineConditionsReportComponentHealth(t *testing.T) {
 	type messages map[string]string
 
@@ -280,13 +282,14 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 	}
 }
 
-// contract: an unreachable node changes no condition within the grace period.
+// contract: an unreachable node changes no condition within the grace period. Each case gives the newly observed
+// condition, the stored one, how long the node has been unreachable, and the resulting status and reason.
 func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	r := &Reconciler{GracePeriod: time.Minute}
 	before := &metav1.Condition{Type: "X", Status: metav1.ConditionTrue, Reason: controlplanev1.MachineHealthyReason}
-	never := &metav1.Condition{Type: "X", Status: metav1.ConditionUnknown, Reason: controlplanev1.MachineNotInspectedReason}
+	neverInspected := &metav1.Condition{Type: "X", Status: metav1.ConditionUnknown, Reason: controlplanev1.MachineNotInspectedReason}
 	now := unknownCondition("X", controlplanev1.MachineNotInspectedReason, "Machine cp-1: connection refused")
-	bad := falseCondition("X", controlplanev1.MachineNotHealthyReason, "it is unhealthy")
+	unhealthy := falseCondition("X", controlplanev1.MachineNotHealthyReason, "it is unhealthy")
 
 	tests := map[string]struct {
 		now         metav1.Condition
@@ -294,10 +297,10 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 		unreachable time.Duration
 		want        string
 	}{
-		"a response counts immediately":    {bad, before, 0, "False NotHealthy"},
+		"a response counts immediately":    {unhealthy, before, 0, "False NotHealthy"},
 		"briefly unreachable":              {now, before, time.Minute, "True Healthy"},
 		"unreachable for too long":         {now, before, time.Minute + 1, "Unknown ConnectionDown"},
-		"never responded, for a long time": {now, never, time.Hour, "Unknown NotInspected"},
+		"never responded, for a long time": {now, neverInspected, time.Hour, "Unknown NotInspected"},
 		"never responded":                  {now, nil, 0, "Unknown NotInspected"},
 	}
 
@@ -384,6 +387,8 @@ func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 	}
 }
 
+// A command that the plan or a condition suggests must work when pasted, so the control plane's namespace and Cluster
+// are added to it.
 func TestCommandsInAStatusNameTheirNamespaceAndCluster(t *testing.T) {
 	const want = "run 'clusterctl ichor reboot cp-1 --namespace team --cluster c'"
 

@@ -67,12 +67,15 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 	before := w.secret()
 	w.requestRotation("leaked")
 
+	// An immutable Secret causes an error.
 	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation, but the Secret is immutable: delete it to regenerate it"
 
 	w.Expect(w.maintainer().ensureKubeconfig(t.Context(), w.seen())).To(MatchError(want))
 	w.Expect(w.secret().Annotations).NotTo(HaveKey(controlplanev1.RotatedAnnotation))
 	w.Expect(w.secret().Data).To(Equal(before.Data))
 
+	// A Secret of type Opaque is the user's own. It causes only a note in the certificates condition, until the request is
+	// removed.
 	userOwned := before.DeepCopy()
 	userOwned.Type = corev1.SecretTypeOpaque
 	userOwned.Immutable = nil

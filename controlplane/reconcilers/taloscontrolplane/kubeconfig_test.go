@@ -67,7 +67,9 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 	}
 }
 
-// contract: the kubeconfig is renewed halfway through its certificate's lifetime.
+// contract: the kubeconfig is renewed halfway through its certificate's lifetime. That lifetime is a year. It is also
+// renewed if it is unusable or no longer matches the cluster. Each case gives the kubeconfig, its age, and the reason
+// to renew it, if any.
 func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 	cluster := &clusterv1.Cluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "prod"},
@@ -169,8 +171,8 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 
 	tests := map[string]struct {
 		existing *corev1.Secret
-		cached   bool
-		managed  bool
+		cached   bool // whether the client's cache has the existing Secret; it holds only labeled ones
+		managed  bool // whether the control plane must end up owning a valid kubeconfig
 	}{
 		"none":                  {managed: true},
 		"user-owned, unlabeled": {existing: &corev1.Secret{Type: corev1.SecretTypeOpaque, Data: map[string][]byte{"value": []byte("mine")}}},

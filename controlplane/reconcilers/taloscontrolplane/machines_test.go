@@ -47,12 +47,12 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 	foreign := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp-1"}}
 
 	tests := map[string]struct {
-		createErr error
-		machine   *clusterv1.Machine
+		createErr error              // the response to the request that creates the Machine
+		machine   *clusterv1.Machine // what exists under its name afterward
 		readFails bool
 		canceled  bool
-		kept      bool
-		created   bool
+		kept      bool // whether the TalosConfig must remain
+		created   bool // whether the creation must count as successful
 	}{
 		"rejected":                   {createErr: rejected},
 		"rejected, context canceled": {createErr: rejected, canceled: true},

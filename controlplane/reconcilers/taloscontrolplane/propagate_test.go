@@ -40,7 +40,9 @@ func (a *applier) Apply(_ context.Context, object runtime.ApplyConfiguration, _ 
 	return nil
 }
 
-// Reconciling many control planes must not evict the record of earlier server-side applies that the next pass needs.
+// The reconciler remembers what it has applied, even for 500 control planes, and applies it again only after a change.
+// Each Machine takes three applies: itself, its TalosConfig and its infrastructure machine. pass returns the number of
+// applies.
 func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	const planes, machines = 500, 3
 
@@ -72,6 +74,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 
 	check.EqualIn(t, "after a change", machines*3, pass())
 
+	// The records of Machines that no longer exist are dropped.
 	last := fleet[0].plane
 	if last.retainMachines(fleet[0].machines[1:2]); len(last.histories) != 1 {
 		t.Errorf("%d Machines are recorded, want 1", len(last.histories))

@@ -73,7 +73,8 @@ func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 	}
 }
 
-// Expected waits and lost races are not reported to users as failures.
+// An action that succeeds or fails emits one event. An expected wait or a lost race emits none, because it needs no
+// attention. want is the number of events.
 func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 	node := errors.New("machine cp-1: etcd cannot be bootstrapped yet: time is not in sync yet")
 
@@ -99,6 +100,8 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 	}
 }
 
+// A new node is often not ready to bootstrap etcd, so that error is wrapped in notYetError, which marks an expected
+// wait. Other errors remain failures, and a node that is already bootstrapped counts as a success.
 func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 	record := controlplane.BootstrapRecord{Machine: "cp-1"}
 	tcp := planeWith(func(tcp *controlplanev1.TalosControlPlane) {

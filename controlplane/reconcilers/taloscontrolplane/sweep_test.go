@@ -198,6 +198,9 @@ func (d *killedManager) through(c client.WithWatch) client.WithWatch {
 	})
 }
 
+// A Machine's TalosConfig and infrastructure machine are created before it, so an interrupted creation leaves them
+// behind. The cleanup must delete those, but no object that a Machine uses or that has another owner. Each subtest's
+// method sets up its scenario and checks what remains.
 func TestCleanupDeletesOnlyLeftoversOfAnInterruptedMachineCreation(t *testing.T) {
 	t.Parallel()
 

@@ -47,7 +47,9 @@ func clientResponding(t *testing.T, respond func(ctx context.Context, kind strin
 	})
 }
 
-// Kinds that the manager may not read delay a reconcile by only seconds, however many machines use them.
+// Without RBAC permissions for a kind, its informer never syncs and every read hangs. A reconcile must wait for
+// kindReadTimeout only once per kind, here for FooMachine and FooMachineTemplate, and then point to the manual's
+// section on permissions.
 func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 	machine := &clusterv1.Machine{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "cp-1"},

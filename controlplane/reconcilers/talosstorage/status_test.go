@@ -90,6 +90,8 @@ func withVolume(g *WithT, volume *longhornsim.VolumeBuilder) []cluster {
 	return []cluster{{name: "c", machines: []machine{{Machine: a}}, state: dump.State()}}
 }
 
+// A volume that is attached through Longhorn's API blocks a reboot, and is listed in the status. Its names come from
+// the workload cluster, so they must be cut to the CRD's limits, or the status could not be written.
 func TestBlockingVolumeFitsTheLimitsOfItsFields(t *testing.T) {
 	g := NewWithT(t)
 	object := &bootstrapv1.TalosStorage{}
@@ -99,7 +101,8 @@ func TestBlockingVolumeFitsTheLimitsOfItsFields(t *testing.T) {
 	g.Expect(object.Status.BlockingVolumes).To(ConsistOf(And(HaveField("Namespace", HaveLen(63)), HaveField("PVC", HaveLen(253)), HaveField("Detail", HaveLen(2048)))))
 }
 
-// Node a has the only replica of a volume, and node b has space for it.
+// Node a has the only replica of a volume, and node b has space for it. StorageSafe is True with the strategy Evict,
+// which can move the replica before a reboot, but not with WaitHealthy, which would wait forever.
 func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
 	for strategy, safe := range map[bootstrapv1.StorageStrategy]bool{bootstrapv1.StorageStrategyWaitHealthy: false, bootstrapv1.StorageStrategyEvict: true} {
 		t.Run(fmt.Sprint(strategy), func(t *testing.T) {

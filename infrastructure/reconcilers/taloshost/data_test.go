@@ -16,8 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// Data rendered from a TalosConfig may be outdated. It is current only if the manager saw it appear and the host has
-// not waited since.
+// Bootstrap data that was rendered from a TalosConfig may be outdated by the time a host can receive it. It counts as
+// current only if this manager discarded the previous Secret, so that it was rendered again, and the host has not
+// waited since. trackData records each decision.
 func TestBootstrapDataIsCurrentOnlyRightAfterItsRender(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()

@@ -13,7 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Cluster API 1.13 drains a Node whose infrastructure is being deleted, and 1.14 does not.
+// A Node's drain counts as skipped if its TalosHostMachine was deleted before the Machine, or with it in a foreground
+// deletion, unless the user excluded the drain. That holds whether Cluster API then starts a drain, as 1.13 does, or
+// not, as 1.14. hostMachineAfter is the time between the two deletions.
 func TestDrainCountsOnlyIfItPrecedesTheDeletionOfTheTalosHostMachine(t *testing.T) {
 	deleted := metav1.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 

@@ -85,6 +85,8 @@ func TestListKeepsOnlyWhatFitsTheLimits(t *testing.T) {
 	}
 }
 
+// A response larger than MaxResponse is normally rejected. A context marked with Streamed lifts that limit, for callers
+// that do not keep the response in memory.
 func TestStreamedRequestHasNoLimit(t *testing.T) {
 	nodes := serve(t, corev1.Node{Spec: corev1.NodeSpec{ProviderID: strings.Repeat("x", bounded.MaxResponse)}}, 1)
 	_, err := nodes.List(bounded.Streamed(t.Context()), metav1.ListOptions{Limit: 1})
@@ -92,6 +94,8 @@ func TestStreamedRequestHasNoLimit(t *testing.T) {
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 }
 
+// A Buffer holds at most MaxKept bytes. The write that exceeds the limit fails, and the error stays in Err for callers
+// that do not see the result of Write.
 func TestBufferReportsThatItsTextIsIncomplete(t *testing.T) {
 	var buffer bounded.Buffer
 

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The disruption lease is a ConfigMap with one key per Machine. Granted returns the keys that an update added or
+// changed, and nothing for another ConfigMap such as the plan.
 func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 	version := func(name string, data map[string]string) *corev1.ConfigMap {
 		object := NewConfigMap(&clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "c"}}, name)
@@ -37,8 +39,9 @@ func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 	}
 }
 
-// Acquiring or releasing a lease entry counts as a change of only worker operations (the map's value) if the entry is
-// valid, is not a deletion and does not hold the control-plane slot.
+// OnlyWorkerOperationsChanged is true if a lease update only acquires or releases a worker's operation. It is false for
+// a control-plane entry, a deletion or an invalid entry. Each key is the entry of Machine m, and its value is the
+// expected result.
 func TestOperationsOfWorkersAreToldFromOtherChangesOfTheLease(t *testing.T) {
 	cluster := &clusterv1.Cluster{}
 	cluster.Name = "c"

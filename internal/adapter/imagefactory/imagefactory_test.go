@@ -20,6 +20,8 @@ func use(extension string) schematic.Use {
 	return schematic.Use{Schematic: &bootstrapv1.Schematic{Extensions: []string{extension}, ExtraKernelArgs: []string{"noapic"}}, Version: "v1.14.1"}
 }
 
+// The fake Image Factory offers only the extension siderolabs/zfs. Register must store a schematic that uses it under
+// the locally computed ID, and reject a misspelled extension.
 func TestSchematicIsRegisteredWithTheFactory(t *testing.T) {
 	g := NewWithT(t)
 	factory := factorysim.Start(t, "siderolabs/zfs")
@@ -30,10 +32,13 @@ func TestSchematicIsRegisteredWithTheFactory(t *testing.T) {
 
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/zsf"))).To(MatchError(ContainSubstring("no extension siderolabs/zsf for Talos v1.14.1")))
 
+	// A factory that authenticates its users computes another ID, so the user must set it explicitly.
 	factory.AuthenticateAs("team")
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/zfs"))).To(MatchError(ContainSubstring("set schematicID")))
 }
 
+// i915-ucode is the former name of i915, which the factory offers. amdgpu-firmware is a former name too, but the
+// factory does not offer its successor.
 func TestTheFormerNameOfAnExtensionIsAccepted(t *testing.T) {
 	g := NewWithT(t)
 	spec := bootstrapv1.ImageFactorySpec{URL: factorysim.Start(t, "siderolabs/i915").URL}

@@ -38,8 +38,9 @@ const (
 	waitTimeout  = 2 * time.Hour
 )
 
-// Every node is upgraded and then replaced. Ichor's decisions are the real ones, and this test applies them in the
-// reconcilers' order.
+// In a random simulated Longhorn cluster, every node is upgraded and then replaced, following Ichor's real storage
+// decisions. The methods upgrade and replace fail the test if stopping a node harms a volume, or if a step stays
+// blocked without naming a command that resolves it. awaitRedundancy requires the volumes to regain their replicas.
 func TestRolloutWithLonghornFinishesOrNamesTheCommandThatItNeeds(t *testing.T) {
 	t.Parallel()
 

@@ -62,6 +62,9 @@ func (w world) setManagersMissing(missing bool) {
 	}
 }
 
+// A volume has replicas on nodes a and b, so a may be deleted at first. Then b crashes while Longhorn's managers are
+// down, and the volume's status stays healthy although a has the only usable copy. The deletion of a must wait for as
+// long as that status may be stale.
 func TestOnlyCurrentCopyIsKeptWhileTheManagersAreDown(t *testing.T) {
 	w := newWorld(t, []string{"a", "b", "c"}, longhornsim.NewVolume("data").On("a", "b").AttachedTo("a"))
 	action := func() storage.DeletionAction {

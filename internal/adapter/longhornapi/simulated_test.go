@@ -52,8 +52,9 @@ func liveState(g Gomega, s *model.State) *longhorn.State {
 	return longhorn.NewState(&objects)
 }
 
-// The test checks what prevents evicting a node's Longhorn replicas. It builds each state with the Longhorn simulator,
-// so that the objects look like those of a real cluster.
+// Node a is to be deleted from a simulated Longhorn cluster with nodes a, b and c. Each case gives a volume with the
+// nodes of its replicas, a change to the cluster, whether the strategy is WaitHealthy instead of the default, and a
+// pattern for the decision. "skip" is whether the drain leaves Longhorn's instance managers running.
 func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
 	on := func(nodes ...string) *longhornsim.VolumeBuilder { return longhornsim.NewVolume("data").On(nodes...) }
 	unchanged := func(*model.State) {}

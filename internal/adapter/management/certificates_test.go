@@ -11,6 +11,8 @@ import (
 	"k8s.io/client-go/util/cert"
 )
 
+// The local management cluster may keep running for years. Its client certificates must still verify after nine years,
+// and carry the user and group.
 func TestCertificatesOutlastYearsOfWatching(t *testing.T) {
 	g := NewWithT(t)
 

@@ -40,8 +40,9 @@ func parse[T any](t *testing.T, text string) (parsed T) {
 }
 
 // A Machine's Node is found by its link, provider ID, name, address or hostname, or by what its TalosHost records. A
-// Node that belongs to another Machine or to other hardware must not match. Each case has YAML for the Machine, its
-// host and the other Machines; want is the Node's name, or empty for no match.
+// Node of another Machine or of other hardware must not match. Node a has the address 192.0.2.1 and uuidOfA, Node b has
+// 2001:db8::2 and the provider ID sim://b, and Node c has the provider ID of host c. The record sent shows that the
+// host got the config of Machine m. want is the Node's name, if any.
 func TestNodeIsFoundByEveryIdentity(t *testing.T) {
 	const atB = `status: {addresses: [{type: InternalIP, address: "2001:DB8:0::2"}]}`
 

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/process"
 )
 
+// A watchdog process kills a child when its pipe from the parent closes, so that no child outlives a parent that was
+// killed. release closes that pipe.
 func TestWatchdogKillsTheChildWhenItsInputCloses(t *testing.T) {
 	g := NewWithT(t)
 	child := exec.Command("sleep", "600")

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 )
 
+// A snapshot belongs to a cluster if it contains the cluster's CA certificate. HasCA reads in blocks of 1 MiB, so the
+// offsets place the certificate at and across block boundaries.
 func TestSnapshotIsCheckedForTheClusterCA(t *testing.T) {
 	g := NewWithT(t)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("this cluster")})

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
 )
 
+// An etcd snapshot is a database followed by its SHA-256 checksum. Open also accepts a plain copy of the database, and
+// appends the checksum. Because a copy has no checksum to verify, Open must detect damage from its structure.
 func TestCopyOfADatabaseOpensLikeASnapshotUnlessItIsDamaged(t *testing.T) {
 	g := NewWithT(t)
 	page := os.Getpagesize()

@@ -94,11 +94,14 @@ func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 
 	store, err := snapshot.NewDirectory(root, root+"/etcd", cluster)
 	g.Expect(err).NotTo(HaveOccurred())
+	// testStore saves snapshots through the store, and checks the files in the given directory.
 	testStore(t, store, root+"/etcd")
 
+	// The manager must have a snapshot root, the first argument, and the directory must be inside it.
 	g.Expect(snapshot.NewDirectory("", root, cluster)).Error().To(MatchError(ContainSubstring("--etcd-snapshot-root")))
 	g.Expect(snapshot.NewDirectory(root, root+"-other", cluster)).Error().To(MatchError(ContainSubstring("must be inside")))
 
+	// A symbolic link must not lead out of the root.
 	g.Expect(os.Symlink(outside, root+"/link")).To(Succeed())
 	store, err = snapshot.NewDirectory(root, root+"/link", cluster)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -106,6 +109,8 @@ func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 	g.Expect(os.ReadDir(outside)).To(BeEmpty())
 }
 
+// A local S3 server rejects a wrong secret key, and the error gives the status. With the right key, whose trailing
+// newline must be ignored, the bucket passes testStore, the checks that every snapshot store must pass.
 func TestSnapshotsAreSavedToS3(t *testing.T) {
 	g := NewWithT(t)
 	endpoint, files := s3server.Start(t)

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
 )
 
+// A snapshot holds the history of its keys; a Change without a Value is a deletion. Values must return only the last
+// value of each key that still exists and that the filter accepts.
 func TestReadingAnEtcdSnapshotYieldsTheLatestValueOfEachLiveKey(t *testing.T) {
 	file := etcdfile.Write(t, []etcdfile.Change{
 		{Key: "updated", Value: "old"},

@@ -51,6 +51,9 @@ func TestTryModeConfigIsConfirmedThroughATalosEndpoint(t *testing.T) {
 	w.Expect(worker.Config()).To(Equal(admitsAPID))
 }
 
+// The node boots a unified kernel image (UKI), and its EPHEMERAL volume has a TPM key and a node ID key. If the TPM
+// fails at the next boot, the other key still opens the volume, and the probe must report one key that could not be
+// synchronized.
 func TestProbeReportsUKIBootAndFailedDiskEncryptionKeySyncs(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 
@@ -65,6 +68,8 @@ func TestProbeReportsUKIBootAndFailedDiskEncryptionKeySyncs(t *testing.T) {
 	w.Expect(w.open(machineOf(n)).Probe(w.ctx, "cp1")).To(HaveField("FailedKeySyncs", map[string]int{"EPHEMERAL": 1}))
 }
 
+// After Sharing, consecutive calls to a node use one connection, until a call fails or stop is called. Each new
+// connection begins with a Version call, which the test counts.
 func TestSharedConnectionIsReusedPerNodeUntilACallFails(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.growBare(2)
@@ -84,12 +89,15 @@ func TestSharedConnectionIsReusedPerNodeUntilACallFails(t *testing.T) {
 	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
 	w.Expect(connections(first)).To(Equal(2), "a failed call closes the connection")
 
+	// Without sharing, each call opens its own connection.
 	stop()
 	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
 	w.Expect(nodes.Confirm(w.ctx, "cp1", probed.Active)).To(Succeed())
 	w.Expect(connections(first)).To(Equal(4))
 }
 
+// If a Machine's Node name is known, that name identifies the node, so a probe on a shared connection skips the
+// requests for its hostname and system UUID. A later Inspect on the same connection must still return them.
 func TestSharedConnectionReadsTheDetailsOfANamedNodeOnlyWhenTheyAreNeeded(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.growBare(1)
@@ -115,6 +123,8 @@ func TestSharedConnectionReadsTheDetailsOfANamedNodeOnlyWhenTheyAreNeeded(t *tes
 	w.Expect(nodes.Inspect(w.ctx, "cp1")).To(And(HaveField("Hostname", "cp1"), HaveField("SystemUUID", Not(BeEmpty()))))
 }
 
+// Try applies a config only to the boot that Once names. It must notice a reboot even if the connection survived it,
+// and fail before Claim records the call.
 func TestTryModeApplyOnASharedConnectionFailsIfTheNodeRebooted(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	w.growBare(1)
@@ -140,6 +150,8 @@ func TestTryModeApplyOnASharedConnectionFailsIfTheNodeRebooted(t *testing.T) {
 	w.Expect(claimed).To(BeFalse())
 }
 
+// The probe must report the schematic of the image that the node is running, not of the one last installed. It changes
+// only with a reboot (Crash) after the upgrade, and changes back when the node boots its previous entry.
 func TestProbeReportsTheImageOfEachBoot(t *testing.T) {
 	t.Parallel()
 

@@ -31,7 +31,10 @@ func partition(name, selector, sizes string) string {
 
 func wholeDisk(selector string) string { return onDisk("a", selector) }
 
-// The prediction and the simulator are written apart, each from Talos' source.
+// Before a config is applied, Ichor predicts where its new volumes go (predicted). After a reboot the simulated node
+// must report the matching result (reported: volume, phase, disk and GB). The two are written independently from Talos'
+// source. Besides the system disk there are 100 GB disks: vdb with XFS, vdc with an MBR, and the blank vdd. partition
+// takes a volume's name, disk selector and size.
 func TestVolumesGetThePredictedDisks(t *testing.T) {
 	const others = "!system_disk"
 

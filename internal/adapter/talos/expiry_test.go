@@ -56,7 +56,9 @@ func TestNoDisruptiveCallIsSentOnceItsVerdictHasExpired(t *testing.T) {
 	w.Expect(changes()).To(Equal(before))
 }
 
-// The node boots its previous entry from the menu, so that only sd-boot's default shows the install.
+// A node has two boot entries, and an install replaces the one that is not the default. After upgrading to v1.14.1, the
+// node boots v1.14.0 from the menu, so another install would delete the running image. Both further attempts must be
+// recorded through Claim but not carried out.
 func TestInstallThatWouldDeleteTheRunningImageIsOnlyRecorded(t *testing.T) {
 	t.Parallel()
 

@@ -15,6 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// A control-plane node must run the static pods that Talos has rendered for it (WantedPods), or all three if it has
+// rendered none yet. While the kubelet's certificate is pending, Talos cannot read their status, so they are not
+// checked here. failing lists the names of the failed checks.
 func TestHealthCheckRequiresTheEnabledStaticPods(t *testing.T) {
 	t.Parallel()
 
@@ -50,6 +53,8 @@ func TestHealthCheckRequiresTheEnabledStaticPods(t *testing.T) {
 	}
 }
 
+// An invalid setting makes the kubelet fail with an error that quotes its value. Once Conceal has marked that value as
+// secret, the error that Ichor shows must mask it.
 func TestQuotedNodeErrorsHideSecretValues(t *testing.T) {
 	t.Parallel()
 
@@ -65,7 +70,9 @@ func TestQuotedNodeErrorsHideSecretValues(t *testing.T) {
 	w.Expect(quoted()).To(HaveSuffix(`unknown policy: "********"`))
 }
 
-// After a restart, a manager quotes a log before it has rendered any config.
+// After a restart, a manager may quote a node's log before it has rendered any config, so it must read the referenced
+// Secrets to know what to mask. Here the kubelet's error contains the secret "hunter". If the Secrets are unreadable,
+// nothing is quoted.
 func TestQuotedNodeErrorsHideTheValuesOfReferencedSecrets(t *testing.T) {
 	t.Parallel()
 

@@ -31,6 +31,9 @@ func internal(addresses ...string) []clusterv1.MachineAddress {
 	return all
 }
 
+// Before it trusts a responding node, the client verifies that it is the Machine's: by Node name, system UUID or
+// address, or else only by having dialed it. Each case gives the Machine, what the node reports, and the expected proof
+// or error. uuidOneSwapped is uuidOne in the other byte order.
 func TestNodeIdentityIsVerified(t *testing.T) {
 	t.Parallel()
 
@@ -139,7 +142,8 @@ func TestSameNodeAnsweringAtSeveralMachinesAddressesIsDetected(t *testing.T) {
 	}
 }
 
-// An error mentions the addresses that were not tried only if the node could still be at one of them.
+// withUntriedRoutes appends a note, "1 more", to an error, "no", only if the node could still be at an untried address:
+// after a timeout or a response from another node. Maintenance mode or a rejection shows that the node was found.
 func TestErrorMentionsUntriedAddressesOnlyIfTheNodeCouldBeAtOne(t *testing.T) {
 	t.Parallel()
 
@@ -159,6 +163,9 @@ func TestErrorMentionsUntriedAddressesOnlyIfTheNodeCouldBeAtOne(t *testing.T) {
 	}
 }
 
+// candidates lists the routes to try to a Machine's Talos API, in order and at most six. It omits link-local addresses,
+// the control-plane endpoint, and 10.0.0.9, which another Machine also has. why explains routes that were not tried, or
+// why there are none.
 func TestCandidateAddressesAreFilteredAndOrdered(t *testing.T) {
 	t.Parallel()
 

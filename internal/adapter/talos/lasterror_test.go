@@ -8,6 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// lastError extracts the error from the end of a component's log (the key), whatever its format. It drops timestamps
+// and process IDs, so that a condition that quotes it does not change with every restart.
 func TestQuotedLogErrorHasNoTimesOrProcessIDs(t *testing.T) {
 	for log, want := range map[string]string{
 		`2026-01-02T03:04:05.6Z stderr F I0102 03:04:05.000001       1 options.go:249] external host was not specified

@@ -35,6 +35,8 @@ func (l *longLog) RecvMsg(into any) error {
 	return nil
 }
 
+// A node must not be able to exhaust the manager's memory with a stream. longLog sends more than the limit of 16 MiB,
+// which fails unless the context is marked as Streamed, as for a download.
 func TestOnlyADownloadMayExceedTheLimitOfAStream(t *testing.T) {
 	read := func(ctx context.Context) error {
 		stream, _ := limitStream(ctx, nil, nil, "", func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, ...grpc.CallOption) (grpc.ClientStream, error) {

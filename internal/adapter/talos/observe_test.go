@@ -21,6 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// On a healthy simulated control plane of three nodes, Observe must return each node's identity, readiness, static pods
+// and etcd view, with no failed query (Gaps). Assessed together, the three views must agree on three healthy members.
 func TestNodeProbeReturnsTheNodesState(t *testing.T) {
 	t.Parallel()
 
@@ -154,6 +156,8 @@ func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 	}
 }
 
+// Each case injects a fault into a simulated node, or changes its Machine. Observing it must fail with the given error
+// class and with a message (words) that names the cause and the remedy. ADDRESS stands for the node's address.
 func TestTalosAPIErrorsAreClassifiedAndExplained(t *testing.T) {
 	t.Parallel()
 
@@ -236,6 +240,8 @@ func TestTalosAPIErrorsAreClassifiedAndExplained(t *testing.T) {
 	}
 }
 
+// The node "blank" has no config, and "foreign" has the config of another cluster. w.use selects the cluster whose
+// secrets are used. This cluster's client must tell the two cases apart, and trust neither node.
 func TestNodesOfOtherClustersAndInMaintenanceModeAreRecognized(t *testing.T) {
 	t.Parallel()
 
@@ -253,7 +259,9 @@ func TestNodesOfOtherClustersAndInMaintenanceModeAreRecognized(t *testing.T) {
 	w.Expect(seen["foreign"].Err).To(MatchError(talos.ErrForeign))
 }
 
-// The Machine's address now leads to another node: it is a virtual IP, or was reassigned to a new machine.
+// A Machine's address may lead to another node, because it is a virtual IP or was reassigned. That node must never be
+// taken for the Machine's own. The nodes are cp1 and cp2; at builds a Machine from its name, whether it has a Node of
+// that name, and its addresses.
 func TestAnotherNodeAtTheAddressIsDetected(t *testing.T) {
 	t.Parallel()
 
@@ -321,6 +329,8 @@ func TestAnotherNodeAtTheAddressIsDetected(t *testing.T) {
 	})
 }
 
+// With a Talos API endpoint, here the first node, every call is proxied through it. Each result must still describe the
+// target node, and a node that is down must not affect the others.
 func TestNodesAreReachedThroughALoadBalancer(t *testing.T) {
 	t.Parallel()
 
@@ -344,6 +354,8 @@ func TestNodesAreReachedThroughALoadBalancer(t *testing.T) {
 	w.Expect(seen["cp3"].Etcd.Data).To(Equal(etcd.DataUnknown))
 }
 
+// The probe must describe etcd in each state of a node: before the bootstrap, after it, and then in the subtests, which
+// build on each other.
 func TestNodeProbeReportsTheNodesEtcdState(t *testing.T) {
 	t.Parallel()
 
@@ -440,6 +452,8 @@ func TestEtcdDataIsUnknownIfItsAbsenceCannotBeVerified(t *testing.T) {
 	}
 }
 
+// If one query of a probe fails, the probe still returns the rest of the node's state, and lists the failure in Gaps.
+// What depends on that query must be reported as unknown.
 func TestFailedQueriesAreReportedWithThePartialNodeState(t *testing.T) {
 	t.Parallel()
 

@@ -24,6 +24,7 @@ func TestBootstrapDistinguishesNotReadyRejectedAndAlreadyBootstrapped(t *testing
 	w := newWorld(t, talos.Options{})
 	w.growBare(2)
 
+	// A node whose time is not synchronized is not ready, which differs from a rejected call.
 	w.nodes[0].SetFaults(talossim.Faults{TimeUnsynced: true})
 	err := w.open().Bootstrap(w.ctx, "cp1")
 	w.Expect(err).To(MatchError(talos.ErrNotReady))
@@ -33,6 +34,7 @@ func TestBootstrapDistinguishesNotReadyRejectedAndAlreadyBootstrapped(t *testing
 	w.nodes[0].FailNext("Bootstrap", status.Error(codes.PermissionDenied, "not authorized"))
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(MatchError(talos.ErrRefused))
 
+	// After a successful call, no node that has etcd data is called again, including cp2 once it has joined.
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(Succeed())
 	w.Eventually(func() bool { return w.votes(w.nodes[0]) }, waitTimeout, "5ms").Should(BeTrue(), "it responds before etcd has started")
 	w.Expect(w.open().Bootstrap(w.ctx, "cp1")).To(MatchError(talos.ErrAlreadyExists))
@@ -41,6 +43,7 @@ func TestBootstrapDistinguishesNotReadyRejectedAndAlreadyBootstrapped(t *testing
 	w.Expect(w.open().Bootstrap(w.ctx, "cp2")).To(MatchError(talos.ErrAlreadyExists))
 	w.Expect(w.nodes[1].CallCount("Bootstrap")).To(BeZero())
 
+	// An unknown Machine and a worker cannot be bootstrapped.
 	w.Expect(w.open().Bootstrap(w.ctx, "nobody")).To(MatchError(talos.ErrNotFound))
 
 	worker := machineOf(w.start("w1", machine.TypeWorker))
@@ -104,6 +107,8 @@ func TestContainerNodeCanBeStopped(t *testing.T) {
 	w.Eventually(node.On, waitTimeout, "5ms").Should(BeFalse())
 }
 
+// After an unattended install, Talos already responds while the reboot into the installed system is still pending.
+// InspectHost must report the host as installed in both states, and as busy only before that reboot.
 func TestHostIsBusyUntilItHasRebootedAfterItsInstall(t *testing.T) {
 	t.Parallel()
 
@@ -118,6 +123,8 @@ func TestHostIsBusyUntilItHasRebootedAfterItsInstall(t *testing.T) {
 	}
 }
 
+// cp1 is the etcd leader. ForwardLeadership takes a Machine and its expected member ID, and fails if they do not match.
+// It does nothing on a follower, and on the leader it returns the name of the new leader.
 func TestLeadershipIsForwardedToAnotherMember(t *testing.T) {
 	t.Parallel()
 
@@ -146,20 +153,24 @@ func TestLeaveEtcdChecksTheMemberIDBeforeAndTheMemberListAfter(t *testing.T) {
 
 	left := member(w.nodes[2])
 
+	// cp3 is not called if it is not the expected member.
 	err := w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]), time.Now())
 	w.Expect(err).To(MatchError(talos.ErrPrecondition))
 	w.Expect(err.Error()).To(Equal("machine cp3: its node is now etcd member " + left.String() + ", expected " + member(w.nodes[1]).String()))
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(BeZero())
 
+	// etcd's rejection is returned.
 	w.nodes[2].SetFaults(talossim.Faults{LeaveFails: "etcdserver: unhealthy cluster"})
 	err = w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())
 	w.Expect(err).To(MatchError(talos.ErrFailed))
 	w.Expect(err.Error()).To(Equal("machine cp3: etcdserver: unhealthy cluster"))
 
+	// Talos reports success, but the member list shows otherwise.
 	w.nodes[2].SetFaults(talossim.Faults{LeaveDoesNothing: true})
 	err = w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())
-	w.Expect(err).To(MatchError(talos.ErrFailed), "a word is no proof")
+	w.Expect(err).To(MatchError(talos.ErrFailed), "the member list contradicts the response")
 	w.Expect(err.Error()).To(Equal("machine cp3: Talos reports that etcd member " + left.String() + " has left, but it is still in the member list"))
+	// The member leaves, and a repeated call succeeds without another request.
 	w.nodes[2].SetFaults(talossim.Faults{})
 
 	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())).To(Succeed())
@@ -189,6 +200,9 @@ func TestLeaveWithoutAResponseIsNotASuccess(t *testing.T) {
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(BeNumerically("<=", 1))
 }
 
+// RemoveEtcdMember takes the Machine to call and the member to remove, here that of cp3. It must go through another,
+// reachable member, and is idempotent. Without a quorum it must fail even for an unknown ID, because the member's
+// absence cannot be verified.
 func TestEtcdMemberIsRemovedThroughAnotherNode(t *testing.T) {
 	t.Parallel()
 

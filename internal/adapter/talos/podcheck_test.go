@@ -12,6 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The scheduler also exits while the API server is unavailable. Its crash therefore counts as its own (Crashing) only
+// if the API server had been ready for a while before. Otherwise it counts as Restarting. The cases describe the API
+// server.
 func TestCrashOfTheSchedulerIsCertainOnlyIfTheAPIServerHadBeenUp(t *testing.T) {
 	exited := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	scheduler := StaticPod{Component: k8s.SchedulerID, Crashing: true, lastError: "unknown flag", lastStarted: exited}

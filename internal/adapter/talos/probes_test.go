@@ -30,6 +30,8 @@ func document(kind, fields string) string {
 	return "{apiVersion: v1alpha1, kind: " + kind + ", " + fields + "}"
 }
 
+// Some bad settings leave every service running, so a probe must test their effect. Each case applies a patch to a
+// simulated node and runs one probe. The server 192.0.2.53 never responds, and names under .invalid do not resolve.
 func TestProbesDetectBrokenConfigsWhileAllProcessesRun(t *testing.T) {
 	t.Parallel()
 
@@ -65,10 +67,13 @@ func TestProbesDetectBrokenConfigsWhileAllProcessesRun(t *testing.T) {
 		w.Expect(c.probe()).To(c.want, c.patch)
 	}
 
+	// This config was never applied, so the running kubelet lacks its argument.
 	unbuilt := w.config(machine.TypeControlPlane, document("KubeletConfig", "extraArgs: {v: '3'}"))
 	w.Expect(w.open().CheckKubeletSpec(w.ctx, "cp1", unbuilt)).To(fails("does not pass --v"))
 }
 
+// Firewall reads a node's rules and predicts which packets they admit. TCP ports 2379 and 2380 are open only to
+// 10.5.0.0/24 without 10.5.0.9, whatever the default action. That action decides for other ports and protocols.
 func TestFirewallDecidesBySourceSubnetDestinationPortAndDefaultAction(t *testing.T) {
 	t.Parallel()
 

@@ -19,7 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The machine has more addresses than are tried, and none of them is reachable.
+// At most six addresses of a Machine are tried. This one has eight, all unreachable, so the error must mention the
+// other two and the setting that selects addresses.
 func TestErrorMentionsUntriedAddresses(t *testing.T) {
 	t.Parallel()
 
@@ -35,6 +36,9 @@ func TestErrorMentionsUntriedAddresses(t *testing.T) {
 	w.Expect(err).To(MatchError(ContainSubstring("; routes not tried: 2 (spec.talosAPI.cidrs")))
 }
 
+// A Machine without addresses in its status is dialed at its last known address, which is recorded with its Node name
+// and system UUID. The address may have been reassigned, so the responding node must match that record. moved builds
+// such a Machine from a name, a UUID and the node now at the address.
 func TestLastKnownAddressLeadsOnlyToTheSameNode(t *testing.T) {
 	t.Parallel()
 
@@ -67,6 +71,9 @@ func TestLastKnownAddressLeadsOnlyToTheSameNode(t *testing.T) {
 	w.Expect(seen["cp2"].Err).NotTo(HaveOccurred(), "a record must not take an address from its new owner")
 }
 
+// The Talos API endpoint lb.invalid is a load balancer that leads to the node backend, through which cp1 is observed.
+// Node certificates do not name the endpoint, so any control-plane node of this cluster is accepted. A worker or a node
+// of another cluster is not.
 func TestEndpointNeedsOnlyTheCertificateOfAControlPlaneNode(t *testing.T) {
 	t.Parallel()
 

@@ -78,7 +78,10 @@ func raiseMinSize(w *world, n *talossim.Node) {
 	w.Expect(w.open(machineOf(n)).Apply(w.ctx, "cp1", w.config(machine.TypeControlPlane, twoVolumes("1728GB", "1TB", "90%")...))).To(Succeed())
 }
 
-// The results are those of Talos v1.14.0-rc.1 in QEMU. Each step starts from the one before it.
+// The simulator must place volumes as Talos v1.14.0-rc.1 did in QEMU when disks were removed and replaced. Two volumes
+// with the given maxSize select two equal disks. Each step builds on the previous one, and gives a name, an action and
+// the resulting volumes with their size in GB. "#n" numbers the distinct partitions seen so far, so a new number means
+// a new, empty volume.
 func TestSimulatorLosesDisksAsARealMachineDoes(t *testing.T) {
 	t.Parallel()
 

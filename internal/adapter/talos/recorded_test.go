@@ -132,7 +132,10 @@ func TestSimulatorGivesTheVolumesOfARealMachine(t *testing.T) {
 	}
 }
 
-// The results are those of the same machine. Its reset failed because its power was cut after the wipe of STATE.
+// The simulator must leave the disks as a real machine did after a complete reset, and after one whose power was cut
+// once STATE was wiped. afterReset describes the disks at that point, and the field then describes them once the
+// remains are wiped. The constants are recorded descriptions: of the system disk (installed, running), of an unused
+// disk (untouched), and of two data disks without and with volumes (blank, twoDisks).
 func TestSimulatorLeavesTheDisksOfARealReset(t *testing.T) {
 	t.Parallel()
 

@@ -8,6 +8,8 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
+// Three restarts normally mark a service as failing. During a boot, however, Talos restarts cri until its sandbox
+// namespace exists, so that cause must count only as waiting.
 func TestServiceRestartingUntilItsSandboxNamespaceExistsIsNotFailing(t *testing.T) {
 	for cause, failing := range map[string]bool{"sandbox namespace not available yet": false, "exit status 1": true} {
 		t.Run(cause, func(t *testing.T) {

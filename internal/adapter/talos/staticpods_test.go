@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
+// A static pod that the kubelet rejected, with a reason such as OutOfcpu, will not recover, so it gets the severity
+// Crashing. A failed pod without a reason may just be being replaced, and gets the milder Failing.
 func TestStaticPodThatTheKubeletHasEndedFailsAtOnce(t *testing.T) {
 	g := NewWithT(t)
 	checkWith := func(status map[string]any) health.Check {

@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// Talos elects the holder of the virtual IP through etcd, so a holder that simply leaves takes the address down.
+// LeaveEtcd first hands it over by restarting a service on the holder, and restarts nothing on other nodes.
 func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	t.Parallel()
 
@@ -48,6 +50,7 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	w.Expect(w.sim.VIPHolder()).NotTo(Or(BeNil(), BeIdenticalTo(holder)))
 
 	holder = w.sim.VIPHolder()
+	// A failed handover must not keep the next holder from leaving.
 	holder.FailNext("ServiceRestart", errors.New("failed"))
 	clock.SetTime(clock.Now().Add(70 * time.Second))
 	leave(holder)

@@ -194,6 +194,8 @@ var outageCases = map[string]outageCase{
 	"a reboot is no crash":             {func(w *workloads) { w.restart("proxy", "Unknown", 0) }, ""},
 }
 
+// OnNode lists the workloads that run on a node before it is changed; the fixture has one of each kind. Each case in
+// outageCases then changes their pods or status, and names the outages that must be reported against that list.
 func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()
@@ -215,6 +217,9 @@ func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
 	}
 }
 
+// A DaemonSet has updated only 3 of its pods before the node is changed, and then its pod on the node is deleted. With
+// RollingUpdate, the update explains that outage. With OnDelete it does not, so the outage is attributed to the change
+// (Blamed).
 func TestRollingUpdateThatBeganEarlierIsNotBlamed(t *testing.T) {
 	for strategy, blamed := range map[appsv1.DaemonSetUpdateStrategyType]bool{"RollingUpdate": false, "OnDelete": true} {
 		t.Run(fmt.Sprint(strategy), func(t *testing.T) {
@@ -232,6 +237,9 @@ func TestRollingUpdateThatBeganEarlierIsNotBlamed(t *testing.T) {
 	}
 }
 
+// After node w1 is changed, a pod of Deployment web is unschedulable. If an available replica was created on w2 since
+// the change began, it has replaced w1's pod, so the outage is not attributed to the change (Blamed). An older replica
+// is no replacement. The key is its creation time relative to now.
 func TestPendingPodOfAnotherNodeIsNotBlamed(t *testing.T) {
 	for created, blamed := range map[time.Duration]bool{time.Minute: false, -time.Minute: true} {
 		t.Run(fmt.Sprint(created), func(t *testing.T) {
@@ -253,6 +261,8 @@ func TestPendingPodOfAnotherNodeIsNotBlamed(t *testing.T) {
 	}
 }
 
+// OnNode lists the workloads that must be available again after a change. One that crashed a minute ago is already
+// unstable and is left out; a crash an hour ago does not matter.
 func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
 	g := NewWithT(t)
 	w := newWorkloads()
@@ -264,6 +274,8 @@ func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
 	g.Expect(w.availability().OnNode(t.Context())).To(ContainElement(HaveField("Name", "db")))
 }
 
+// The pods of DaemonSet proxy and Deployment web are both gone, and reading the Deployment times out. Outages must
+// report that failure for web only, and still attribute the missing proxy pod to the change.
 func TestWorkloadThatCannotBeReadHidesNoOutage(t *testing.T) {
 	g := NewWithT(t)
 	w := newWorkloads()
@@ -284,6 +296,8 @@ func TestWorkloadThatCannotBeReadHidesNoOutage(t *testing.T) {
 	g.Expect(after.Outages(t.Context(), before)).To(WithTransform(describeOutages, Equal(want)))
 }
 
+// An operation that an earlier release began has recorded its workloads with only these fields. Such a record must
+// still yield an outage when the Deployment has fewer replicas available than recorded.
 func TestWorkloadFromAnEarlierReleaseIsStillAwaited(t *testing.T) {
 	w := newWorkloads()
 	w.unschedulable("web")
@@ -293,6 +307,8 @@ func TestWorkloadFromAnEarlierReleaseIsStillAwaited(t *testing.T) {
 	NewWithT(t).Expect(w.availability().Outages(t.Context(), []nodeops.Workload{stored})).To(ConsistOf(HaveField("Workload", stored)))
 }
 
+// awaitedSystemPods describes the first system workload that is not up yet, or returns "". A DaemonSet needs all its
+// pods, but a Deployment needs only one available replica. Each case changes a healthy cluster.
 func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
 	for name, test := range map[string]outageCase{
 		"all run":                      {func(*workloads) {}, ""},

@@ -50,12 +50,15 @@ func (r CanaryRun) addPod(t *testing.T, role, node string, status corev1.PodStat
 	g.Expect(r.Client.CoreV1().Pods(r.Namespace).Create(t.Context(), pod, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
 }
 
+// A canary run tests a changed node with three Jobs: a peer on another node, a probe that connects to it, and a volume
+// test. All must meet the restricted Pod Security level and clean up after themselves.
 func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()
 	run := newCanaryRun()
 	run.StorageClass = "longhorn"
 
+	// The run is incomplete until the peer on w2 has an address, which the probe needs.
 	g.Expect(run.Start(ctx, "w2")).To(Succeed())
 	g.Expect(run.Observe(ctx)).To(And(HaveField("Exists", true), HaveField("Incomplete", true)))
 
@@ -81,6 +84,7 @@ func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
 		}
 	}
 
+	// Stop deletes the Jobs, and a volume that outlives them is reported.
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv"}}
 	volume.Spec.ClaimRef = &corev1.ObjectReference{Name: "run-volume-x-data"}
 	g.Expect(run.Client.CoreV1().PersistentVolumes().Create(ctx, volume, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
@@ -160,6 +164,8 @@ func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
 	g.Expect(CanaryStorageClass(ctx, c, "w1", "keep")).Error().To(MatchError(ContainSubstring("canaryPod.storageClassName")))
 }
 
+// The canary's script runs with a fake nslookup that resolves cluster names and fails for outside ones. NXDOMAIN shows
+// that an upstream DNS server responded, so the upstream check passes. SERVFAIL must fail it.
 func TestCanaryScriptNoticesThatOnlyClusterNamesResolve(t *testing.T) {
 	for response, want := range map[string]string{"NXDOMAIN": "ok", "SERVFAIL": "failed"} {
 		g := NewWithT(t)
@@ -181,6 +187,8 @@ func TestCanaryScriptNoticesThatOnlyClusterNamesResolve(t *testing.T) {
 	}
 }
 
+// A pending canary pod is explained by its latest event. The sandbox ID, the RPC prefix and the URL, which may hold a
+// token, must be removed from the message.
 func TestCanaryReportsWhyItsSandboxFails(t *testing.T) {
 	g := NewWithT(t)
 	run := newCanaryRun()

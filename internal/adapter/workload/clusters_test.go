@@ -33,6 +33,8 @@ func (c channelCache) GetClusterSource(
 	return source.Channel(c.events, handler.EnqueueRequestsFromMapFunc(toRequests))
 }
 
+// The ClusterCache sends connection events on an unbuffered channel. The source must enqueue them while its controller
+// runs, and keep receiving afterward, or the sender would block during shutdown.
 func TestClusterEventDoesNotBlockAfterItsControllerHasStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)

@@ -157,7 +157,8 @@ func testDrains(t *testing.T, cases map[string]drainCase) {
 }
 
 // A drain evicts ordinary pods. It skips Longhorn's pods, the manager's own pod, pods that match the skip selector, and
-// pods without a volume that were created after the cordon. A case without want expects the drain to be complete.
+// pods without a volume that were created after the cordon. newPod takes a name, labels and options. evictsA means that
+// only pod a is evicted; a case without want expects the drain to be complete.
 func TestDrainEvictsWorkloadPodsAndSkipsExemptPods(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"workload":                {workload: objects{newPod("a", "")}, want: evictsA},
@@ -170,6 +171,9 @@ func TestDrainEvictsWorkloadPodsAndSkipsExemptPods(t *testing.T) {
 	})
 }
 
+// A drain respects Cluster API's drain label on a pod, ahead of any MachineDrainRule. newPod takes a name and labels.
+// want is the drain's message: evictsA if it evicts pod a, waitsForA if it waits for a to complete, and empty if it is
+// done.
 func TestDrainLabelOnAPodSkipsItOrWaitsForItsCompletion(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"skip":                  {workload: objects{newPod("a", labelSkip)}},
@@ -185,8 +189,9 @@ func TestDrainLabelOnAPodSkipsItOrWaitsForItsCompletion(t *testing.T) {
 }
 
 // A drain follows Cluster API's MachineDrainRules: the first rule by name that matches the Machine, Cluster and pod
-// applies, and a lower order is evicted first. The field want is what the drain waits for; a case without it expects
-// every pod to be skipped.
+// applies, and a lower order is evicted first. newRule takes a name, a behavior and a pod selector. The Machine has
+// pool=web, its Cluster stage=prod, and the pods' namespace team=db. A case without want expects every pod to be
+// skipped.
 func TestDrainRespectsMachineDrainRules(t *testing.T) {
 	a := objects{newPod("a", "app=a")}
 	ab := objects{newPod("a", "app=a"), newPod("b", "app=b")}
@@ -251,6 +256,9 @@ func TestInvalidDrainRuleIsReported(t *testing.T) {
 	}
 }
 
+// Rook's Ceph pods are needed to unmount and detach volumes, so a drain evicts them only after the other pods are gone
+// and their volumes are detached. attached adds an attachment of the claim "data" to the node. want is what the drain
+// waits for.
 func TestCephOutlivesThePodsThatMountIt(t *testing.T) {
 	osd := newPod("osd", "app=rook-ceph-osd")
 	attacher := newPod("csi", "app=csi-rbdplugin-provisioner")

@@ -33,6 +33,9 @@ func jobWithCondition(condition batchv1.JobConditionType) *batchv1.Job {
 	}
 }
 
+// A reboot hook uses the user's CronJob as a template, which must exist and be suspended. Starting twice creates one
+// Job. Its TTL is raised to a day so that its result can be read, and Ichor's variables come first in every container,
+// so that the user's can refer to them but not override them.
 func TestHookJobIsCreatedOnceFromASuspendedCronJob(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()
@@ -70,6 +73,8 @@ func TestHookJobIsCreatedOnceFromASuspendedCronJob(t *testing.T) {
 	g.Expect(spec.Template.Spec.Containers[0].Env).To(Equal([]corev1.EnvVar{node, kind, own}))
 }
 
+// A hook Job's condition determines its phase. Once the Job is being deleted, its phase is Terminating whatever the
+// condition, so that an old result is not used for a retry.
 func TestJobThatIsBeingDeletedHasNoResult(t *testing.T) {
 	for condition, phase := range map[batchv1.JobConditionType]nodeops.JobPhase{
 		batchv1.JobComplete: nodeops.JobSucceeded, batchv1.JobFailed: nodeops.JobFailed, batchv1.JobFailureTarget: nodeops.JobRunning,
@@ -86,6 +91,9 @@ func TestJobThatIsBeingDeletedHasNoResult(t *testing.T) {
 	}
 }
 
+// The report of a failed hook Job quotes the last 400 characters of the failed container's log. The pod uses Secrets in
+// four ways, and every line of their values must be masked. If that cannot be ensured, because a Secret is unreadable
+// or the server cut the log, the log is not shown.
 func TestFailedJobIsReportedWithTheEndOfItsLogAndNoSecret(t *testing.T) {
 	ref := func(name string) corev1.LocalObjectReference { return corev1.LocalObjectReference{Name: name} }
 	exited := func(name string, code int32) []corev1.ContainerStatus {

@@ -49,8 +49,8 @@ func checkUpdates(t *testing.T, initial *workloads, cases map[string]outageCase)
 }
 
 // After a manifest updates a workload, that workload is an outage until its update finishes or enough updated pods are
-// ready. Each case has a change and the expected outage, or "" for none. The suffix "blamed" marks an outage that is
-// attributed to the update.
+// ready. Each case has a change and the expected outage, if any; "blamed" attributes it to the update. DaemonSet proxy
+// has 9 pods and StatefulSet db has one. updateProxy and updateDB take the numbers of updated and of available pods.
 func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 	checkUpdates(t, newWorkloads(), map[string]outageCase{
 		"no update":                  {func(w *workloads) { w.crash("proxy", "w2") }, ""},
@@ -90,6 +90,9 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 	})
 }
 
+// Only 8 of DaemonSet proxy's 9 pods were available before a manifest updated it, so the update is not required to
+// reach 9. updateProxy takes the numbers of updated and of available pods. Each case expects an outage or none;
+// "blamed" attributes it to the update.
 func TestDegradedWorkloadOfAManifestMustGetNoWorse(t *testing.T) {
 	degraded := newWorkloads()
 	degraded.proxy.Status.NumberAvailable = 8

@@ -56,7 +56,10 @@ func respond(w http.ResponseWriter, code int, object any) {
 	_ = json.NewEncoder(w).Encode(object)
 }
 
-// Source of the API server's errors: Kubernetes, apimachinery/pkg/util/proxy/transport.go and pkg/registry/core/pod/strategy.go.
+// To test the pod network, Reaches requests a pod's probe endpoint through the API server's proxy; pods on the host
+// network are no targets. Any response from the pod counts, even a refused connection, but no route or no response does
+// not. The errors are those of Kubernetes' apimachinery/pkg/util/proxy/transport.go and
+// pkg/registry/core/pod/strategy.go.
 func TestPodCountsAsReachableIfItSendsAnyResponse(t *testing.T) {
 	t.Parallel()
 
@@ -116,6 +119,8 @@ func TestPodCountsAsReachableIfItSendsAnyResponse(t *testing.T) {
 	}
 }
 
+// A DaemonSet whose KUBERNETES_SERVICE_HOST is localhost depends on the node's local API proxy, so LocalAPIUsers
+// returns it with the port. The fake server has no Flannel config, so FlannelPort returns zero without an error.
 func TestDaemonSetsUsingALocalhostAPIEndpointAreFoundByEnvVars(t *testing.T) {
 	t.Parallel()
 
@@ -144,6 +149,8 @@ func TestDaemonSetsUsingALocalhostAPIEndpointAreFoundByEnvVars(t *testing.T) {
 	g.Expect(api.FlannelPort(t.Context())).To(BeZero())
 }
 
+// The test server's certificate is for example.com. Certificate returns it for any name, and reports whether it is
+// valid for that name.
 func TestCertificateIsVerifiedForTheEndpointName(t *testing.T) {
 	t.Parallel()
 
@@ -161,7 +168,9 @@ func TestCertificateIsVerifiedForTheEndpointName(t *testing.T) {
 	}
 }
 
-// Four DaemonSets on 2,500 nodes have 80 MB of pods.
+// Four DaemonSets on 2,500 nodes have 80 MB of pods, which exceeds the limit for one response. The first request reads
+// from the API server's cache, which ignores paging. The client must then fall back to pages of 500, and return every
+// pod.
 func TestSystemPodsOfALargeClusterAreRead(t *testing.T) {
 	t.Parallel()
 

@@ -36,11 +36,11 @@ func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
 		"another label":                {own: relabel(nil, map[string]string{"rack": "r1"})},
 		"the only Node":                {own: relabel(on, off), want: "DaemonSet proxy"},
 		"another Node keeps it":        {own: relabel(on, nil), otherLabels: on},
-		"the other Node follows":       {relabel(on, off), relabel(on, off), on, "DaemonSet proxy"},
+		"the other Node follows":       {own: relabel(on, off), other: relabel(on, off), otherLabels: on, want: "DaemonSet proxy"},
 		"the label moves":              {own: relabel(on, nil), other: relabel(nil, on)},
 		"Talos does not own the label": {own: relabel(nil, off)},
 		"one Node is tainted":          {own: taint("NoSchedule"), otherLabels: on},
-		"all Nodes are tainted":        {taint("yes:NoExecute"), taint("NoSchedule"), on, "DaemonSet proxy, Deployment web"},
+		"all Nodes are tainted":        {own: taint("yes:NoExecute"), other: taint("NoSchedule"), otherLabels: on, want: "DaemonSet proxy, Deployment web"},
 		"a preference":                 {own: taint("PreferNoSchedule")},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,6 +62,9 @@ func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
 	}
 }
 
+// DaemonSet proxy needs the label proxy=on, and mounts the kubelet's plugin registry, which marks it as a CSI driver.
+// Node w1 needs its own driver pod, so a change that evicts it is reported even though w2 keeps one. A NoSchedule taint
+// evicts nothing.
 func TestStorageDriverMayNotBeEvictedAlthoughAnotherNodeKeepsIt(t *testing.T) {
 	type change = configchange.PlacementChange
 

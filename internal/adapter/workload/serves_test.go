@@ -41,8 +41,8 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 		return s
 	}
 
-	well := func(http.ResponseWriter, *http.Request) {}
-	secure := server((*httptest.Server).StartTLS, well)
+	healthy := func(http.ResponseWriter, *http.Request) {}
+	secure := server((*httptest.Server).StartTLS, healthy)
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
 
 	content, key, err := cert.GenerateSelfSignedCertKey("127.0.0.1", nil, nil)
@@ -54,14 +54,14 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 	foreign := server(func(s *httptest.Server) {
 		s.TLS = &tls.Config{Certificates: []tls.Certificate{another}, MinVersion: tls.VersionTLS12}
 		s.StartTLS()
-	}, well)
+	}, healthy)
 
 	// Create the certificates of a control plane that was unmaintained for a year.
 	expired, root, renewed := expiredOf(t)
 	old := server(func(s *httptest.Server) {
 		s.TLS = &tls.Config{Certificates: []tls.Certificate{expired}, MinVersion: tls.VersionTLS12}
 		s.StartTLS()
-	}, well)
+	}, healthy)
 	authority = append(authority, root...)
 
 	// A load balancer without a backend accepts connections but never responds.
@@ -81,7 +81,7 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 		"not ready":                   {server((*httptest.Server).StartTLS, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }).URL, ""},
 		"it presents its certificate, and sends no response": {server((*httptest.Server).StartTLS, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }).URL, ""},
 		"of another authority":                               {foreign.URL, "certificate signed by unknown authority"},
-		"without a certificate":                              {strings.Replace(server((*httptest.Server).Start, well).URL, "http:", "https:", 1), "tls: first record does not look like a TLS handshake"},
+		"without a certificate":                              {strings.Replace(server((*httptest.Server).Start, healthy).URL, "http:", "https:", 1), "tls: first record does not look like a TLS handshake"},
 		"nobody":                                             {"https://127.0.0.1:1", "connection refused"},
 		"a load balancer without a backend":                  {"https://" + mute.Addr().String(), "context deadline exceeded"},
 	}
@@ -100,6 +100,7 @@ func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 		})
 	}
 
+	// An expired certificate is rejected for an unrelated CA, and accepted for the renewed certificate of its own CA.
 	_, alien, _ := expiredOf(t)
 	check.ErrorContains(t, workload.Serves(t.Context(), old.URL, alien), "unknown authority")
 

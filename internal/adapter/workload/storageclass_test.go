@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 )
 
+// Without a configured class, the canary's volume uses the class "longhorn", or else "longhorn-static". It does not
+// pick "fast", whose disk selector the node may not satisfy.
 func TestCanaryVolumePrefersLonghornsOwnClass(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()

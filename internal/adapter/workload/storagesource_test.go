@@ -19,6 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
+// The fake server echoes the command on stdout and the container on stderr, and reports exit code 16. Exec must return
+// all three as a result, not as an error. A rejected request, for any other pod, is an error.
 func TestExecReturnsTheOutputAndTheExitStatus(t *testing.T) {
 	const refusal = `{"status": "Failure", "reason": "NonZeroExitCode", "details": {"causes": [{"reason": "ExitCode", "message": "16"}]}}`
 

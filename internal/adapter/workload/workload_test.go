@@ -41,7 +41,8 @@ func (c clients) GetUncachedClient(context.Context, client.ObjectKey) (client.Cl
 	return c.client, c.err
 }
 
-// One real API server acts as both the management and the workload cluster.
+// One real API server acts as both the management and the workload cluster, and is shared because it is slow to start.
+// The helpers hold the assertions on reading Nodes, on detecting that the API server responds, and on manifests.
 func TestWorkloadClientReadsNodesAndReadinessFromARealAPIServer(t *testing.T) {
 	t.Parallel()
 

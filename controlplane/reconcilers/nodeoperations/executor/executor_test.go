@@ -76,8 +76,9 @@ func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 	})
 }
 
-// The annotation lists the objects from which the running config was rendered. A take-back restores the list from
-// before the failed change.
+// RunningInputsAnnotation lists the objects from which a node's running config was rendered. It is updated when an idle
+// node is in sync, emptied if the config has drifted while node operations are active, and restored once when a change
+// is taken back. Want is its value afterward.
 func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	const noInputs = "[]"
 
@@ -218,6 +219,8 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 	})
 }
 
+// Each case is at one step of an upgrade, where StopStorage and Recheck follow Drain. Want is whether the storage
+// safety check is told that the node's pods are gone.
 func TestStorageCheckCountsANodeAsDrainedOnlyOnceTheDrainStepHasEnded(t *testing.T) {
 	scopetest.Variants[bool]{
 		"Drain":                {Given: scopetest.At(nodeops.StepDrain, nodeopstest.Upgrade), Want: false},
@@ -278,6 +281,8 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 	})
 }
 
+// The Machine awaits an in-place update from v1.35.4 to its control plane's v1.36.1. Its spec.version (Want) changes
+// only once the node runs its target, and only if that control plane owns it.
 func TestMachineGetsTheVersionOfTheControlPlaneThatOwnsItOnceItsNodeIsInSync(t *testing.T) {
 	const ofMachine, ofControlPlane = "v1.35.4", "v1.36.1"
 
@@ -294,8 +299,9 @@ func TestMachineGetsTheVersionOfTheControlPlaneThatOwnsItOnceItsNodeIsInSync(t *
 	})
 }
 
-// A Secret keeps the configs that a node ran before its last changes. A take-back returns to one of them after a
-// rollout has failed.
+// A Secret keeps the configs that a node ran before its last changes. Reading it is a live request, so an assessment
+// does so (Want) only if the node must return to one of them: here, when a failed rollout that reached the node is
+// taken back.
 func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 	takeBackOrdered := func(f *scopetest.Fixture) {
 		f.Facts.Verdict.FailedRollouts = map[string]bool{"rollout": true}
@@ -380,6 +386,8 @@ func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T
 	})
 }
 
+// A manager outside the cluster sets NoRoute when its own host has no route to a node. A node that refuses the
+// connection is unreachable, but must not be mistaken for that.
 func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()
@@ -391,6 +399,9 @@ func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 	g.Expect(seen.facts).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
 }
 
+// withStep reads from the workload cluster only what the step requests in its last argument. The first call requests
+// nothing, although a canary pod is configured. The second requests the drain, canary and workload state, but the
+// canary is off and the cluster has never served.
 func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
+// These steps of an upgrade check whether the node may be disrupted. In each, observe must try to read every fact that
+// the safety rules need for the node's role. A read may fail here, but no fact may stay Unread.
 func TestEachCheckOfARebootReadsEveryFactThatItsRulesNeed(t *testing.T) {
 	for _, step := range []nodeops.Step{nodeops.StepPrepare, nodeops.StepStopStorage, nodeops.StepRecheck, nodeops.StepRevert, nodeops.StepApply, nodeops.StepMoveVIP} {
 		for name, role := range map[string]func(*scopetest.Fixture){"worker": scopetest.IdleWorker, "control plane": scopetest.OnControlPlane} {

@@ -77,7 +77,9 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 	})
 }
 
-// The final poll is the reading of the node with which its last operation ended.
+// The final poll is the reading of the node with which its last operation ended. To save a request, the executor reuses
+// it (Want), but only while it is recent, the node is reachable, the Machine is not deleted, and no new operation is
+// granted or running.
 func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	var polled time.Time
 

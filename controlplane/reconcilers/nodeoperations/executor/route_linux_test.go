@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The test runs itself again in a new network namespace, whose only link is down.
+// hasNoRoute is true only if the manager's host has no route to a Machine's IP addresses. To see both results for
+// 127.0.0.1, the test runs itself again in a new network namespace, whose only link is down.
 func TestLossOfTheRouteToANodeIsDetected(t *testing.T) {
 	const offlineVariable = "ICHOR_TEST_OFFLINE"
 

@@ -101,6 +101,8 @@ func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 	})
 }
 
+// A Machine's deletion must wait for an entry in the disruption lease if it affects etcd or has a storage hook. A plain
+// worker's does not. Leased is true once the Machine has that entry.
 func TestDeletionNeedsTheLeaseForEtcdOrStorage(t *testing.T) {
 	scopetest.Variants[schedule.Deletion]{
 		"worker":             {Want: schedule.Deletion{}},
@@ -114,6 +116,9 @@ func TestDeletionNeedsTheLeaseForEtcdOrStorage(t *testing.T) {
 	})
 }
 
+// The control plane has one Machine, and counts as changing (Want) if a Machine is or may be about to be created or
+// deleted. An outdated Machine does not count if it is updated in place, or waits for the next version of an upgrade
+// path (a hop).
 func TestControlPlaneIsChangingWhileMachinesAreToBeAddedOrRemoved(t *testing.T) {
 	notUpToDate := scopetest.HasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, "")
 
@@ -204,6 +209,8 @@ func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *test
 	})
 }
 
+// Want is the message that the plan shows for a Machine without a Node. A problem from its last assessment is
+// preferred, because it may explain why the node has not joined. Otherwise the message only notes the missing Node.
 func TestMachineWithoutANodeReportsItsAssessedProblemUnlessItIsInSyncOrUnreachable(t *testing.T) {
 	const isCurrent, assessedProblem, noNodeYet = true, "the assessed problem", "the Machine has no Node yet"
 
@@ -221,6 +228,8 @@ func TestMachineWithoutANodeReportsItsAssessedProblemUnlessItIsInSyncOrUnreachab
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) string { return assessmentWithoutNode(f.Result, isCurrent).Problem.Message })
 }
 
+// Want is the interval between samples of the cluster's health. While a config change may still be taken back, or a
+// sign of harm is being evaluated, several samples must fall within the time for which a symptom is tolerated.
 func TestClusterHealthIsSampledMoreOftenWhileARolloutIsWatchedOrASymptomIsUndecided(t *testing.T) {
 	pollInterval := scopetest.New().PollInterval
 	often := nodeops.DefaultTiming().Tolerance / samplesPerTolerance
@@ -254,6 +263,8 @@ func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *test
 	})
 }
 
+// The plan is stored at most once per publishInterval, unless its reason changes. An Event announces a notable reason,
+// such as a closed gate, once. publish sets the plan's message and returns the stored plan.
 func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()
@@ -298,6 +309,9 @@ func view(f *scopetest.Fixture) *clusterView {
 	return v
 }
 
+// Before the scheduler admits work that interrupts a control-plane node, it must query all control-plane nodes, so that
+// it does not rely on old etcd health. Light work and work on a worker need no query. Want lists the nodes that were
+// dialed.
 func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 	scopetest.Variants[[]string]{ // w1 is the Machine with the work
 		"disruptive": {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.ServiceRestart)), Want: []string{"cp2", "w1"}},
@@ -318,6 +332,8 @@ func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 	})
 }
 
+// Want is whether the scheduler dials the node to learn if it holds the virtual IP. That matters only for a reachable
+// control-plane node that needs an interrupting change without a reboot, such as a service restart.
 func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *testing.T) {
 	scopetest.Variants[bool]{
 		"live":        {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.ServiceRestart)), Want: true},
@@ -365,7 +381,9 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 	})
 }
 
-// Orders are what the rollout watch has decided for a Machine. A user overrules a failure by insisting on the current revision.
+// The scheduler triggers a Machine's reconcile (Want) when its orders change, or when the user overrules its failed
+// change by insisting on the current revision. Orders are what the rollout watch has decided for the Machine, such as
+// to take a change back.
 func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	insisted := func(f *scopetest.Fixture) {
 		f.TCP.Annotations[controlplanev1.InsistAnnotation] = "same"
@@ -390,8 +408,9 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	})
 }
 
-// Vitals are the health of the endpoint and, while a control-plane change is watched, of etcd and the API servers.
-// NoResponse stays false unless the manager runs outside the cluster and the endpoint fails.
+// Vitals are the health of the endpoint and, while a control-plane change is watched, of etcd and the API servers. The
+// last reading, marked "last", is reused unless it is old or lacks the control plane's health when that is needed. A
+// new reading sets NoResponse only if the manager runs outside the cluster and the endpoint fails, which no case does.
 func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	watched := func(f *scopetest.Fixture) {
 		f.Facts.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: scopetest.Now}
@@ -423,6 +442,8 @@ func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	})
 }
 
+// When the endpoint fails, the manager checks whether it can reach any node at all. Every node refuses the connection
+// here. To bound the cost in a large cluster, it dials all control-plane nodes but only two workers.
 func TestManagerDialsTheControlPlaneAndTwoWorkersToConcludeThatNothingResponds(t *testing.T) {
 	const endpointFails = true
 

@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Preferred returns one address per Machine, sorted. It skips the control-plane endpoint (10.0.0.100), an address that
+// two Machines report (10.0.0.9), and one that is known only from an annotation (10.0.0.3).
 func TestPreferredOmitsSharedAndLastKnownAddresses(t *testing.T) {
 	machine := func(name string, ips ...string) clusterv1.Machine {
 		m := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name}}

@@ -29,6 +29,8 @@ clusters: [{name: c, cluster: {server: "https://127.0.0.1:1", %s}}], users: [{na
 	}).Build()
 }
 
+// management returns a client with a kubeconfig Secret, given extra fields for its cluster and its user. An embedded
+// token is accepted both by Read and by Cluster API's own loader through the validating Secrets reader.
 func TestKubeconfigWithEmbeddedCredentialsIsAccepted(t *testing.T) {
 	g := NewWithT(t)
 	reader := management("", "token: embedded")
@@ -37,6 +39,9 @@ func TestKubeconfigWithEmbeddedCredentialsIsAccepted(t *testing.T) {
 	g.Expect(kubeconfig.FromSecret(t.Context(), restconfig.Secrets{Reader: reader}, cluster)).NotTo(BeEmpty())
 }
 
+// Whoever can write a kubeconfig Secret must not be able to make the manager read its files or run a command. Both ways
+// of loading the Secret reject such fields, without quoting their values. management takes extra fields for the
+// kubeconfig's cluster and its user.
 func TestKubeconfigWithFilesOrCommandsIsRejected(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "private")
 	NewWithT(t).Expect(os.WriteFile(file, []byte("token"), 0o600)).To(Succeed())

@@ -19,6 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// A restore deletes the old control-plane Machines, whose API server may be down, so Cluster API must not wait for a
+// drain or for volumes. The interceptor captures the Machine at the time of the delete call and keeps it, so
+// deleteMachines reports that it is not done.
 func TestMachineIsExcludedFromTheDrainBeforeItIsDeleted(t *testing.T) {
 	g := NewWithT(t)
 	scheme := runtime.NewScheme()

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 )
 
+// Earlier releases put only the time in a snapshot's name. Such a snapshot must still be listed, with its other details
+// unknown, and be fetched for a restore into a temporary file that remove deletes.
 func TestSnapshotOfAnEarlierReleaseIsListedAndFetchedFromTheTarget(t *testing.T) {
 	const name = "etcd-20260101T000000Z.snapshot"
 

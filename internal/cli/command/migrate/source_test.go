@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/generate/sidero"
 )
 
+// migrate does not support Sidero Metal, whose infrastructure kind is MetalCluster, and must name it in the error. The
+// similarly named Metal3Cluster is supported.
 func TestSideroMetalClustersAreRejectedByName(t *testing.T) {
 	t.Parallel()
 
@@ -56,6 +58,8 @@ func TestMigrationDoesNotWaitForARolloutWithStrategyOnDelete(t *testing.T) {
 	g.Expect(outdated("OnDelete").check()).To(MatchError(MatchRegexp("^MachineDeployment.*restore the spec.template[^\n]*$")))
 }
 
+// If a kubelet was upgraded with talosctl, Cluster API reports its Machine as not up to date with the reason Updating,
+// although no update runs. That must not block a migration. A real in-place update or an outdated spec must.
 func TestKubeletUpgradedWithTalosctlDoesNotBlockMigration(t *testing.T) {
 	t.Parallel()
 

@@ -30,6 +30,8 @@ func newTarget(objects ...client.Object) *remedy.Cluster {
 	return target
 }
 
+// insist keeps a change that Ichor would take back, so it must not act on a mistyped ID or another cluster's. It
+// rejects every ID until the plan offers one, then accepts only that one and records it on the control plane.
 func TestInsistAcceptsOnlyTheIDOfTheClustersFailedChange(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()
@@ -51,8 +53,8 @@ func TestInsistAcceptsOnlyTheIDOfTheClustersFailedChange(t *testing.T) {
 	g.Expect(target.ControlPlane.Annotations).To(HaveKeyWithValue(controlplanev1.InsistAnnotation, "1f"))
 }
 
-// A UUID is accepted only if the Machine has recorded it or the Machine's row in the plan offers it. Machine w2 has
-// neither, so every request for it is rejected.
+// AcceptDisks takes volume UUIDs, and accepts one only if the Machine has recorded it or the Machine's row in the plan
+// offers it. Machine w2 has neither, so every request for it is rejected.
 func TestAcceptDisksAcceptsOnlyVolumesOfTheMachine(t *testing.T) {
 	machine := func(name string, annotations map[string]string) *clusterv1.Machine {
 		return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{

@@ -16,6 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// A failed change stays recorded after its Machine is deleted. Retry without a Machine name must clear that record,
+// once, and leave the record that is marked Stuck.
 func TestRetryEndsTheFailureOfADeletedMachineThatNoOtherHasTakenOver(t *testing.T) {
 	g := NewWithT(t)
 	api := fake.NewClientBuilder().WithScheme(launch.NewScheme()).Build()

@@ -73,6 +73,9 @@ func printPlan(ctx context.Context, c client.Client, namespace string, o PlanOpt
 	return out.String(), err
 }
 
+// The plan for many clusters gives each a state and a reason, and sorts by state, then by namespace and name. newMember
+// takes a cluster's namespace, name and plan reason; each is then changed as its name suggests. The cluster with
+// another provider's control plane is omitted.
 func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 	members := map[string]*member{}
 	for name := range strings.FieldsSeq("done scaling paused stale topology damaged headless quorum kubeadm") {
@@ -106,6 +109,9 @@ func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 	}))
 }
 
+// If several Clusters match, plan prints a table with one row each, followed by their messages. If one matches, it
+// prints that Cluster's detailed plan. newMember takes a namespace, a name and a plan reason, and has 2 of 3 nodes up
+// to date.
 func TestPlanShowsRowsOnlyForSeveralClusters(t *testing.T) {
 	failed := newMember("shop", "staging", controlplanev1.OperationFailedReason)
 	failed.plan.Message = "run " + prose.Command("insist", "1f")
@@ -130,6 +136,8 @@ shop/production: the message
 	g.Expect(printPlan(ctx, fleetOf(t), "", PlanOptions{AllNamespaces: true})).To(HavePrefix("No Cluster"))
 }
 
+// The watch runs for 20 seconds, and the cluster's plan changes once, after 10. However often the watch polls, it must
+// print the table exactly twice.
 func TestWatchPrintsTheFleetOnceForEachChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMember("a", "c", controlplanev1.PlanOperationRunningReason)

@@ -20,6 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
+// Two nodes wait for the same long reason, which is also the plan's summary, and two are queued. At a width of 80, the
+// text must wrap, print the long reason once, and group the nodes that share a message. Without a width limit it keeps
+// all columns and whole lines.
 func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
 	g := NewWithT(t)
 	plan := &analysis.ClusterPlan{Cluster: "demo", Namespace: "default"}
@@ -46,6 +49,9 @@ func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
 	g.Expect(planText(plan, math.MaxInt, strings.Clone)).To(And(ContainSubstring("NODE"), ContainSubstring(volume)), "a pipe gets whole lines")
 }
 
+// A plan names the leader election Lease (leader) of the manager that wrote it. It is stale if that Lease is missing,
+// released or not renewed. The output must then warn that no manager runs, instead of claiming that a change is being
+// watched.
 func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
 	for name, test := range map[string]struct {
 		leader, holder string
@@ -76,6 +82,8 @@ func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
 	}
 }
 
+// A suggested command must stay ready to paste. Although it crosses column 80 here, it is not wrapped, and it gets the
+// binary's name and the flags that the caller adds.
 func TestPlanPrintsACommandOnOneLineWithItsOwnFlags(t *testing.T) {
 	inFleet := func(message string) string { return prose.WithFlags(message, "--namespace", "fleet") }
 	plan := &analysis.ClusterPlan{}
@@ -84,6 +92,8 @@ func TestPlanPrintsACommandOnOneLineWithItsOwnFlags(t *testing.T) {
 	NewWithT(t).Expect(planText(plan, 80, inFleet)).To(ContainSubstring("'clusterctl-ichor retry worker --namespace fleet'"))
 }
 
+// The node operations and the control plane both wait for a maintenance window. The control plane's message (own) must
+// appear exactly once, whether it differs from the operations' message or repeats it.
 func TestPlanShowsAWaitingReplacementBesideNodesThatWaitToo(t *testing.T) {
 	const nodes, replacement = "Machine worker: maintenance window saturday is closed", "Waiting to replace Machine cp"
 

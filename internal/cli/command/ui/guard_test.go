@@ -29,7 +29,9 @@ func TestListenOnlyOnLoopback(t *testing.T) {
 	g.Expect(listener.Close()).To(Succeed())
 }
 
-// The test calls the HTTP handler directly, without a server.
+// The web UI must be usable only by whoever has its printed URL. The guard exchanges that URL's random token for a
+// cookie, with a redirect (303). It rejects requests without either (401), and those for another host or from another
+// site, except plain links (403). 204 means that the request reached the handler.
 func TestRequestsNeedTheTokenAndTheSameOrigin(t *testing.T) {
 	const own = "http://127.0.0.1:8080"
 

@@ -107,6 +107,10 @@ func (m *management) serve(t *testing.T) http.Handler {
 	return ui.NewHandler(ui.Options{Source: withLonghorn{fleet.Watch(t.Context(), c, "default"), state}})
 }
 
+// The UI must show a live cluster's actual state, and must not present it as healthy or safe if that is unknown. The
+// fixture has the workers a, b and c on Talos v1.14.1 and Kubernetes v1.36.1, and a Longhorn volume with replicas on a
+// and b. Each case changes it, and lists a page, a panel and a pattern for its text. A row of "verdicts" has a node,
+// its state, its number of replicas, and the verdicts for a reboot and a deletion.
 func TestPagesShowWhatRuns(t *testing.T) {
 	const storage = cluster + "/storage"
 

@@ -57,6 +57,8 @@ func TestClusterPageOmitsEventsOfOtherClusters(t *testing.T) {
 	g.Expect(shown("a")).To(HaveExactElements("Machine a", "Machine b", "Cluster a"), "Machine b was deleted")
 }
 
+// 150 nodes alternate between two pools, and a page holds 100. They are grouped before paging: the first page has all
+// 75 of web and 25 of db, and the second continues with db's 26th node, which is number 52.
 func TestPaginatedNodeListStaysGroupedByPool(t *testing.T) {
 	pageOf := func(target string) ([]poolView, pager) {
 		rows := make([]nodeRow, 150)

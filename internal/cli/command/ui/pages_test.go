@@ -99,6 +99,8 @@ func TestInvalidFlagsAreUsageErrors(t *testing.T) {
 	}
 }
 
+// The UI serves the demo cluster and three TalosHosts from files. The overview counts the hosts by phase, and lists the
+// one that is not ready first.
 func TestOverviewPageListsClustersAndHosts(t *testing.T) {
 	s := start(t, "-f", "testdata/hosts.yaml")
 	page := s.page("/")
@@ -107,6 +109,7 @@ func TestOverviewPageListsClustersAndHosts(t *testing.T) {
 	s.Expect(page.Panel("hosts")).To(MatchRegexp(
 		`Available 2 Provisioned 1 .* rack2-a default Available 192.0.2.21 Not ready The host does not respond rack1-a default Provisioned \S+ v1.14.1 demo-storage-1`))
 
+	// An unknown page, cluster, machine or document kind gets a 404 page with a link back.
 	for _, path := range []string{"/other", "/clusters/default/other", cluster + "/machines/other", cluster + "/try?kind=Other"} {
 		page, err := s.Get(path)
 		s.Expect(err).To(MatchError(ContainSubstring("404")), path)
@@ -114,6 +117,7 @@ func TestOverviewPageListsClustersAndHosts(t *testing.T) {
 	}
 }
 
+// A machine's page must show every value that the explain command lists, with the same layer and source object.
 func TestConfigPageMatchesTheExplainCommand(t *testing.T) {
 	s := start(t)
 	streams, _, out, _ := genericiooptions.NewTestIOStreams()
@@ -133,11 +137,14 @@ func TestConfigPageMatchesTheExplainCommand(t *testing.T) {
 		}
 	}
 
+	// The search accepts a key or a dotted path, and the layer filter leaves the two values that the Pool layer sets.
 	s.Expect(s.page(machine + "?q=longhorn.io/create").Panel("config")).To(ContainSubstring(" 1 of "))
 	s.Expect(s.page(machine + "?q=machine.features").Panel("config")).To(ContainSubstring("/machine/features/"))
 	s.Expect(s.page(machine + "?layer=Pool").Panel("config")).To(ContainSubstring(" 2 of "))
 }
 
+// No page may show a secret, whether it comes from the manifests or was entered into the patch preview. The session
+// records every response, and Leaked searches them all at the end.
 func TestSecretsAreMaskedOnEveryPage(t *testing.T) {
 	secrets := []string{"correct-horse-battery-staple", "inline-variable", "file-content", "overridden-variable", "entered-secret"}
 
@@ -145,6 +152,7 @@ func TestSecretsAreMaskedOnEveryPage(t *testing.T) {
 		patch("b", `{kind: EnvironmentConfig, environmentConfig: {variables: {API_TOKEN: inline-variable}}},
     {kind: EtcFileConfig, etcFileConfig: {name: app.conf, mode: 420, contents: file-content}}`)))
 
+	// Visit every page. Even an overridden value is masked, and the search must not confirm a guessed secret.
 	s.Expect(s.Crawl()).To(ContainElement(machine + "/sources/TalosConfigPatch/a"))
 	s.Expect(s.page(machine).Panel("config")).To(ContainSubstring("/variables/API_TOKEN ******** masked Machine TalosConfigPatch b overrode ********"))
 
@@ -152,6 +160,7 @@ func TestSecretsAreMaskedOnEveryPage(t *testing.T) {
 		s.Expect(s.page(machine + "?q=" + secret).Panel("config")).To(ContainSubstring("No value matches"))
 	}
 
+	// Preview pasted patches, valid and malformed. Neither the result nor an error may quote the secret.
 	for _, pasted := range []string{
 		"{apiVersion: v1alpha1, kind: RegistryAuthConfig, name: mirror.lab.example.com, username: me, password: entered-secret}",
 		"{apiVersion: v1alpha1, kind: RegistryAuthConfig, name: ghcr.io, pasword: entered-secret}",
@@ -173,6 +182,7 @@ func TestSecretsAreMaskedOnEveryPage(t *testing.T) {
 		s.Expect(s.try("patch", pasted).Panel("result")).NotTo(Or(BeEmpty(), ContainSubstring("entered-secret")), pasted)
 	}
 
+	// A credential in a form, given as names and values, is flagged at its input and yields no manifest.
 	for _, inputs := range [][]string{
 		{"kind", "EnvironmentConfig", "f/variables/0/key", "DB_PASSWORD", "f/variables/0/value", "entered-secret"},
 		{"kind", "EtcFileConfig", "f/name", "a.conf", "f/mode", "420", "f/contents", "password=entered-secret"},
@@ -192,6 +202,8 @@ func TestSecretsAreMaskedOnEveryPage(t *testing.T) {
 	s.Expect(s.Leaked(secrets...)).To(BeEmpty())
 }
 
+// Markup from a patch, a status, a URL or a form must appear as text, so that no element gets the attribute
+// data-injected. A right-to-left override character must be shown as an escape.
 func TestHTMLInValuesIsEscaped(t *testing.T) {
 	const markup = `<b data-injected="yes">bold</b>`
 
@@ -214,6 +226,8 @@ func TestHTMLInValuesIsEscaped(t *testing.T) {
 	s.Expect(s.page(machine).Panel("config")).To(ContainSubstring(`a\u202eb`))
 }
 
+// The patch preview offers a form for every Talos document kind. Submitting one with all its inputs empty must not fail
+// on a field that the schema does not know.
 func TestEveryDocumentKindHasAWorkingForm(t *testing.T) {
 	s := start(t)
 
@@ -238,6 +252,9 @@ func TestEveryDocumentKindHasAWorkingForm(t *testing.T) {
 	}
 }
 
+// The preview shows what a pasted or form-built patch would do to the demo cluster's three machines, two of them
+// workers. Each case gives the form's names and values, the input that must be flagged, if any, and a pattern for the
+// result. A rejected patch yields no manifest.
 func TestPatchPreviewShowsItsEffectOrErrors(t *testing.T) {
 	const sysctl = "{apiVersion: v1alpha1, kind: SysctlConfig, params: {vm.swappiness: '10'}}"
 
@@ -283,6 +300,9 @@ func TestPatchPreviewShowsItsEffectOrErrors(t *testing.T) {
 	s.Expect(page.Panel("problems")).To(ContainSubstring("larger than 3 MiB"))
 }
 
+// The UI rereads the files when they change. Each step writes the file, then gives a page, a panel and a pattern for
+// its text. After a syntax error, pages keep the last readable state and mark it as stale; a schema error is listed
+// with its line.
 func TestPagesFollowChangesToTheManifestFiles(t *testing.T) {
 	sysctl := func(value string) string {
 		return patch("extra", `{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: `+value+`}}}`)
@@ -303,6 +323,8 @@ func TestPagesFollowChangesToTheManifestFiles(t *testing.T) {
 	}
 }
 
+// The demo cluster's patch storage-pool sets vm.max_map_count in a SysctlConfig, which Talos prefers to the legacy
+// field whatever the layer. The page must show that legacy value as overridden, and the other as in effect.
 func TestLegacyValueThatADocumentOverridesIsNotInEffect(t *testing.T) {
 	file := write(t, patch("legacy", `{kind: Config, config: {machine: {sysctls: {vm.max_map_count: "1", vm.swappiness: "2"}}}}`))
 
@@ -339,6 +361,7 @@ func TestStoragePageShowsVerdictsOfALonghornDumpWithPagingAndFilters(t *testing.
 	s.Expect(page.Text("data-node", "n4")).To(Equal("n4 Ready 0 Safe by default policy Safe by default policy"), "a node without replicas")
 	s.Expect(page.Text("data-volume", "spread")).To(Equal("spread Degraded 2 of 3, detached Healthy Failed n9"), "the volume with a failed replica")
 
+	// A page has eight nodes. Each query maps to the nodes and the volumes that it shows.
 	for query, want := range map[string]string{
 		"":              "demo-storage-1 n2 n3 n4 n5 n6 n7 n8 / spread single",
 		"nodes=2":       "n9 spare / spread",
@@ -353,6 +376,8 @@ func TestStoragePageShowsVerdictsOfALonghornDumpWithPagingAndFilters(t *testing.
 	}
 }
 
+// The strategy None turns off the deletion check. Node n1 has a volume's only replica, so its verdict must read "Not
+// checked" instead of implying that it is safe.
 func TestStorageIsNotShownAsSafeWithoutCheckResults(t *testing.T) {
 	state, err := longhornsim.Offline([]string{"n1", "n2"}, longhornsim.NewVolume("single").On("n1"))
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())

@@ -44,7 +44,8 @@ func withWorkerHost(reason, message string) snapshot {
 }
 
 // While a worker is adopted, claimed, joined and removed, the controllers briefly report messages that advise a reset
-// or a repair. These states are normal, so the log must show only the progress.
+// or a repair. These states are normal, so the log must show only the progress, under the host's name instead of the
+// Machine's, on-worker. c.pass shows a cluster state for the given time.
 func TestTransientStatesShowNoAdvice(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()
@@ -76,6 +77,8 @@ func TestTransientStatesShowNoAdvice(t *testing.T) {
 	g.Expect(c.log.String()).To(And(ContainSubstring("worker: Joining the cluster"), HaveSuffix("worker: Removed")))
 }
 
+// A host without a claim record or a Node may briefly report that it is already configured or unreachable while it is
+// adopted. After 30 seconds its row must read "Adopting", without the "!" that marks a blocked node.
 func TestHostThatIsBeingAdoptedIsNotShownAsBlocked(t *testing.T) {
 	for _, reason := range []string{infrastructurev1.AlreadyConfiguredReason, infrastructurev1.UnreachableReason} {
 		t.Run(reason, func(t *testing.T) {
@@ -90,6 +93,9 @@ func TestHostThatIsBeingAdoptedIsNotShownAsBlocked(t *testing.T) {
 	}
 }
 
+// An unreachable node may recover, so up gives up only once it has blocked the cluster for blockedPeriod: not after 45
+// seconds, but after 90. The message uses the host's name instead of the Machine's. c.pass shows a cluster state for
+// the given time.
 func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()
@@ -103,6 +109,9 @@ func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {
 	g.Expect(assessProgress(s).blockers().String()).To(Equal("\n  worker: Unreachable: the node of worker does not respond"))
 }
 
+// The live display has one row per host, here a finished one and one that has been provisioning for 7 seconds. Its
+// summary counts them, and shows how long the last change is still watched. newFrame takes the start, the end of the
+// watch, and the current time.
 func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()
@@ -120,7 +129,8 @@ func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {
 	s.close()
 }
 
-// A disowned run gets no SIGHUP.
+// A disowned run gets no SIGHUP when its terminal window closes, and only its writes fail. Drawing and closing the
+// screen must then neither panic nor block.
 func TestAClosedTerminalDoesNotEndTheRun(t *testing.T) {
 	g := NewWithT(t)
 	window, terminal, err := pty.Open()
@@ -202,6 +212,9 @@ func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
 	g.Expect(f.checkFinished(t.Context(), s)).Error().To(MatchError(ContainSubstring("is blocked")))
 }
 
+// While the control-plane node is being changed, the log counts the queued worker but does not report its wait, however
+// long it lasts. Once no node is active, the reason for the wait is logged. c.pass shows a cluster state for the given
+// time.
 func TestLogShowsTheActiveNodeAndAWaitOnlyIfNoNodeMoves(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()

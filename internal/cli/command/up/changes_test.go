@@ -15,7 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 )
 
-// An earlier release served more kinds, so its state can list such an object.
+// An earlier release served more kinds, so its state can list an object that the local API server no longer knows.
+// While the folder still has it, up fails and asks the user to move it out. Afterward its entry is dropped from the
+// state.
 func TestAnObjectOfAnUnservedKindIsForgottenOnceItLeavesTheFolder(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	entry := local.Entry{Ref: manifest.Ref{Kind: "StorageClass", Name: "fast"}, APIVersion: "storage.k8s.io/v1"}

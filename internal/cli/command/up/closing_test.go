@@ -39,6 +39,7 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 		each.Line = 3
 	}
 
+	// Store the worker's previous config, rendered without the patch "tuning".
 	delete(objects, manifest.Ref{Kind: "TalosConfigPatch", Namespace: "ns", Name: "tuning"})
 
 	before := sideOf(objects)

@@ -20,8 +20,9 @@ import (
 
 const actionsPerSeed = 10
 
-// Each run is that of the up command, with its state directory and its copy in the cluster. The model asserts at each
-// change of a node.
+// Two computers edit one cluster and run up at random, during random API outages. The simulated site fails the test if
+// both change nodes at once, or if an edit is reverted without a warning. Finally one computer must still converge, and
+// seen verifies that the seeds reached every notable situation.
 func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *testing.T) {
 	seen := map[string]int{}
 
@@ -105,7 +106,8 @@ func (s *site) convergesFrom(c *computer) {
 }
 
 // While the Kubernetes API is down, only the computer that ran up last (B) may change nodes, and A is rejected. Once
-// the API is back, A is warned that it may overwrite B's repair.
+// the API is back, A is warned that it may overwrite B's repair. convergesFrom runs up on a computer and expects it to
+// succeed.
 func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1, map[string]int{})
@@ -124,13 +126,15 @@ func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
 		s.convergesFrom(b)
 		b.Expect(b.output.String()).To(And(ContainSubstring("cannot confirm"), ContainSubstring("Only this computer has the latest state")))
 
-		// The copy lacks that repair.
+		// The copy of the state in the cluster lacks B's repair.
 		s.down.Store(false)
 		s.convergesFrom(a)
 		a.Expect(a.output.String()).To(ContainSubstring("May overwrite a config that was changed from elsewhere"))
 	})
 }
 
+// Computer B adds a host and runs up (convergesFrom). A's older checkout lacks that host, so running up there would
+// delete it. That run must be rejected until the user adds --revert.
 func TestOlderCheckoutDeletesAColleaguesHostOnlyWithRevert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1, map[string]int{})
@@ -150,6 +154,8 @@ func TestOlderCheckoutDeletesAColleaguesHostOnlyWithRevert(t *testing.T) {
 	})
 }
 
+// Computer B ran up last, and A then only opened the state, which fetches the latest copy from the cluster. A must
+// therefore be able to apply an edit while the Kubernetes API is down. convergesFrom runs up and expects it to succeed.
 func TestComputerThatOnlyReadTheLatestStateRepairsWithoutTheKubernetesAPI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1, map[string]int{})
@@ -167,6 +173,8 @@ func TestComputerThatOnlyReadTheLatestStateRepairsWithoutTheKubernetesAPI(t *tes
 	})
 }
 
+// The test marks the holder record in the cluster as released by computer B, as deleting the cluster does. up on A must
+// then report that deletion, even in a dry run, instead of suggesting a take-over.
 func TestDeletionByAnotherComputerIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1, map[string]int{})
@@ -189,6 +197,8 @@ func TestDeletionByAnotherComputerIsReported(t *testing.T) {
 	})
 }
 
+// While computer A runs up with --watch, B is rejected. Once A is suspended, B may take over and apply an edit. When A
+// wakes up, it must stop without changing another node.
 func TestSuspendedRunStopsOnceAnotherComputerHasTakenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1, map[string]int{})

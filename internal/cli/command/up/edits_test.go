@@ -33,7 +33,9 @@ var (
 
 const editsPerSeed = 12
 
-// Each run is that of the up command, from the comparison to the summary, in virtual time. The model asserts at each disruption.
+// Each seed applies a series of random edits with up, in virtual time, while a simulated user accepts, declines or
+// interrupts. The simulated cluster fails the test at any reboot, reset or other disruption that the user did not
+// accept for that host. seen verifies that the seeds reached every notable situation.
 func TestRandomEditsDisruptOnlyWhatTheUserAcceptedByName(t *testing.T) {
 	seen := map[string]int{}
 

@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 )
 
-// The offline commands read such an object.
+// The offline commands read Cluster API's v1beta1 objects, but the management cluster of up serves only v1beta2. A
+// folder with an otherwise valid cluster must be rejected for one such object.
 func TestFolderRejectsAnOlderVersionOfClusterAPI(t *testing.T) {
 	g := NewWithT(t)
 	c := firstCommit()
@@ -28,6 +29,8 @@ func TestFolderRejectsAnOlderVersionOfClusterAPI(t *testing.T) {
 	g.Expect(NewFolder("lab", "", set)).Error().To(MatchError(MatchRegexp(`MachineHealthCheck ns/old: apiVersion: .* only cluster.x-k8s.io/v1beta2`)))
 }
 
+// The first commit is compared with a copy that has only its three control-plane hosts and no workers. Adding the
+// workers must show only new and unchanged machines, although the empty pool's template is no longer listed.
 func TestEmptyPoolThatGetsItsFirstHostsIsNotPreviewedAsDeleted(t *testing.T) {
 	g := NewWithT(t)
 	empty := firstCommit()

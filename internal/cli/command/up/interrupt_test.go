@@ -17,6 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// When the user interrupts up, it must tell what the run has left on each node. Each case gives the worker's operation
+// state and a pattern for that report. Nothing is reported for a change that was not yet applied, was undone, or
+// predates this run.
 func TestInterruptionNamesWhatStaysInEffect(t *testing.T) {
 	started := time.Unix(1000, 0)
 	change := nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", ConfigHash: "new", Summary: "change it"}

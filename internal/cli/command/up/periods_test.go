@@ -15,6 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// s.blockedPeriod is how long up waits before it gives up on a blocked cluster. After a failed operation it is the
+// default until the node is assessed and has a current version, and then the short stoppedPeriod. While a node holds
+// the lease, it is the long stuckPeriod.
 func TestStoppedRolloutEndsTheRunOnceItsNodeIsAssessed(t *testing.T) {
 	var s snapshot
 
@@ -28,6 +31,8 @@ func TestStoppedRolloutEndsTheRunOnceItsNodeIsAssessed(t *testing.T) {
 	check.Equal(t, stuckPeriod, s.blockedPeriod())
 }
 
+// After a config change, up keeps running for WatchPeriod in case the change causes harm. A low-risk change, such as a
+// label, is watched only with WatchAll; otherwise watchEnds returns the zero time.
 func TestRunWatchesALabelOnlyOnRequest(t *testing.T) {
 	trial := nodeops.Trial{Rollout: "label", LowRisk: true, Time: nodeops.Stamp(time.Now())}
 	s := snapshot{machines: make([]clusterv1.Machine, 1)}

@@ -56,6 +56,8 @@ func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
 	g.Expect(output("harmful", began.Add(time.Second))).To(And(ContainSubstring("Error: failed to apply"), ContainSubstring("canary")))
 }
 
+// up normally suggests replacing an unreachable worker. If the control-plane host is unreachable too, the cause is
+// probably shared and no replacement could join, so that advice is omitted.
 func TestNoReplacementIsAdvisedWhileTheControlPlaneIsOff(t *testing.T) {
 	s := withWorkerHost(infrastructurev1.UnreachableReason, "no route")
 	s.hosts[cp].Status = s.hosts[worker].Status
@@ -64,6 +66,9 @@ func TestNoReplacementIsAdvisedWhileTheControlPlaneIsOff(t *testing.T) {
 	NewWithT(t).Expect(assessProgress(s).String()).To(And(ContainSubstring("worker: Unreachable"), Not(ContainSubstring("replace"))))
 }
 
+// A retained host was released without a reset, so it may still hold secrets. After its Machine is gone, the log and
+// the summary must report that instead of "Removed". The host is not counted among the nodes, and does not keep the run
+// from ending.
 func TestRetainedHostIsNeitherRemovedNorDone(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()
@@ -81,6 +86,8 @@ func TestRetainedHostIsNeitherRemovedNorDone(t *testing.T) {
 	g.Expect(changesSince(healthy(), s)).To(ConsistOf("Retained, without a reset: worker"))
 }
 
+// The kubelet of a joining node crashes every five seconds, each time with another message. The log must show the
+// failure once, and the restarts must not count as progress.
 func TestNodeThatDoesNotJoinShowsItsFailingServiceOnce(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()
@@ -104,6 +111,8 @@ func TestStuckOperationEndsWithTheCommandThatContinuesIt(t *testing.T) {
 	NewWithT(t).Expect(f.remedies(nil, nodeops.State{Record: nodeops.Record{Stuck: true}})).To(HaveSuffix("until you run 'clusterctl-ichor up lab' again"))
 }
 
+// Two patches refer to Secrets that are not in the folder. The state shows that an earlier run stored "known", so only
+// the warning about "unknown" remains.
 func TestSecretFromAnEarlierRunIsNotReportedAsMissing(t *testing.T) {
 	const config = `{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: %[1]s, namespace: ns}, spec: {layer: Cluster, clusterName: lab,
  documents: [{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: %[1]s, manifestFrom: {secretKeyRef: {name: %[1]s, key: m}}}}]}}`
@@ -117,6 +126,8 @@ func TestSecretFromAnEarlierRunIsNotReportedAsMissing(t *testing.T) {
 	w.Expect(fmt.Sprint(findings)).To(And(ContainSubstring(`Secret "unknown", which is not in the input`), Not(ContainSubstring(`Secret "known"`))))
 }
 
+// If the preview predicts that a volume gets no disk, a run with --yes must fail, because nobody reads the preview. An
+// interactive run goes on to ask the user.
 func TestYesDoesNotAcceptAVolumeWithoutADisk(t *testing.T) {
 	g := NewWithT(t)
 	failing := []string{"worker: u-data gets no disk"}

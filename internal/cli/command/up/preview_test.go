@@ -123,7 +123,9 @@ func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 	}
 }
 
-// The stored objects ask for v1.13.8, and an earlier run has stopped before the worker got it.
+// The stored objects specify Talos v1.13.8, but an earlier run stopped while the worker still ran v1.13.7. The preview
+// of a new edit must start from what the node runs. named lists the hosts for each kind of disruption that the user
+// must confirm.
 func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 	pending := []analysis.MachineDiff{{
 		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true, Current: nodeops.System{Version: "v1.13.7"}, Target: nodeops.System{Version: "v1.13.8"},
@@ -152,10 +154,12 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 	p, _ = previewOf("v1.13.7", now)
 	g.Expect(named(p)).To(BeEmpty(), "the edit cancels the upgrade")
 
+	// Pending work on the only control-plane node is still announced as an outage.
 	pending = append(pending, analysis.MachineDiff{Object: manifest.Ref{Kind: "Machine", Name: "on-cp"}, InterruptsAPIServer: true})
 	_, text = previewOf("v1.13.7", now)
 	g.Expect(text).To(ContainSubstring("The Kubernetes API is down while cp"))
 
+	// An upgrade that is already installed, and a requested reboot, need confirmation despite the edit.
 	installed := nodeops.State{History: nodeops.History{InstalledUpgrade: &nodeops.InstalledUpgrade{Work: nodeops.Work{Target: pending[0].Target}}}}
 	now.machines[worker].Annotations = map[string]string{}
 	now.machines[cp].Annotations = map[string]string{controlplanev1.RebootAnnotation: "requested"}
@@ -166,6 +170,8 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 	g.Expect(named(p)).To(Equal(names{consent.Reboots: {"cp", "worker"}, consent.Interrupts: {"cp"}}))
 }
 
+// The host "worker", which runs Machine on-worker, has been removed from the folder (left), and up runs with --prune
+// (true). The user must confirm both that deletion and the install on the free host "spare", which replaces it.
 func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{stored: objectsOf(g, stored), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}
@@ -175,6 +181,8 @@ func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) 
 	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"worker (on-worker)"}, consent.Installs: {"spare"}}))
 }
 
+// One edit scales the workers to zero and removes their host from the folder (left). The preview must reject it without
+// --prune, the second argument of newPreview.
 func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{
@@ -215,6 +223,9 @@ func withControlPlane(manifests string) string {
 	return strings.Replace(stored, "controlPlaneEndpoint", ref+", controlPlaneEndpoint", 1) + manifests
 }
 
+// The only control-plane host has been removed from the folder (left), which is normally rejected. With --prune (true)
+// and a free host that the control plane selects, it is a replacement, and the user must confirm the deletion and the
+// install.
 func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 	const withSpare = `---
 {apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, metadata: {name: cp, namespace: ns},
@@ -277,6 +288,8 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 	}
 }
 
+// An earlier run stored zero replicas, but the worker still exists. Although there is no new edit, the user must
+// confirm that the pool shrinks.
 func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{stored: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1))}
@@ -286,6 +299,8 @@ func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 	g.Expect(named(p)).To(Equal(names{consent.Shrinks: {"workers"}}))
 }
 
+// A TalosStorage protects a host's volumes while its Machine is deleted. If both are pruned, the TalosStorage is
+// therefore deleted in a later stage. Without a host, it is deleted at once.
 func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {
 	g := NewWithT(t)
 	host := local.Entry{Ref: manifest.Ref{Kind: kindHost}}
@@ -353,10 +368,13 @@ func TestSwappedAddressesAreRejectedOnlyWhileTheNodesRespondAtTheOldOnes(t *test
 		To(MatchError(HavePrefix("TalosHost spare has the address 192.0.2.21, at which the node of worker responds: restore")))
 	g.Expect(newPreview(c, false, now, nil)).NotTo(BeNil(), "the machines have swapped their addresses")
 
+	// A host that is not ready may have had the wrong address.
 	now.hosts[worker].Status.Conditions = nil
 	g.Expect(newPreview(c, false, now, responded)).NotTo(BeNil(), "the edit corrects a stored swap")
 }
 
+// A run without new edits lists the work that an earlier run left: a running operation, here on cp, and nodes whose
+// config still differs, here the worker. If there is none, it prints nothing.
 func TestResumedRunShowsWhatIsPending(t *testing.T) {
 	g := NewWithT(t)
 	s := healthy()
@@ -369,6 +387,8 @@ func TestResumedRunShowsWhatIsPending(t *testing.T) {
 	g.Expect(unfinishedLines("lab", s, pending)).To(HaveExactElements("lab has no new edits, but this is still pending:", "  cp: change it", "", "worker: Restart"))
 }
 
+// A suggested command is written for a management cluster. For a folder that up manages, it must be shown with the
+// binary's name and --dir, so that it works when pasted.
 func TestCommandsInThePreviewWorkOnTheFolder(t *testing.T) {
 	pending := []analysis.MachineDiff{{
 		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: "Impossible", Notes: []string{"run 'clusterctl ichor accept-disks worker'"},
@@ -391,6 +411,8 @@ cp: Restart
 The Kubernetes API is down while cp, the only control-plane node, restarts its API server`))
 }
 
+// The preview of a Kubernetes upgrade states whether the worker is upgraded in place or replaced, which only a pool
+// with the strategy Replace causes.
 func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 	g := NewWithT(t)
 	manifests := withControlPlane(activeControlPlane)
@@ -414,6 +436,7 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 		})
 	}
 
+	// The final summary reports the upgrade, even if an earlier run had already changed the Machine's version.
 	after.machines[worker].Annotations = map[string]string{controlplanev1.OperationHistoryAnnotation: `{"last":"config-1"}`}
 	g.Expect(changesSince(before, after)).To(ConsistOf("Upgraded to Kubernetes v1.36.1 in place: worker"))
 
@@ -423,6 +446,8 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 	g.Expect(changesSince(before, after)).To(ConsistOf("Upgraded to Kubernetes v1.36.1 in place: worker"), "after a resumed run")
 }
 
+// The summary compares the cluster before and after a run by host name. A Machine that had no host before must be
+// reported only as joined. One that no longer exists is reported as removed.
 func TestMachineThatGetsItsHostIsNotReportedAsRemoved(t *testing.T) {
 	g := NewWithT(t)
 	before := healthy()

@@ -60,6 +60,9 @@ func healthy() snapshot {
 	return s
 }
 
+// up finishes when nothing is pending, and reports a blocked cluster only if no node can make progress without the
+// user. Each case changes a snapshot of a healthy cluster with the Machines on-cp and on-worker. A lease entry means
+// that an operation on that Machine is granted or running.
 func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 	const finishes, continues, isBlocked = "finishes", "continues", "is blocked"
 
@@ -208,6 +211,8 @@ func TestEachWarningOfThePlanIsPrintedOnce(t *testing.T) {
 	NewWithT(t).Expect(out.String()).To(MatchRegexp(`^.*Warning: local volumes\n.*Warning: Ceph\n$`))
 }
 
+// While a control-plane Machine is deleted, the log names the phase from its Deleting condition, with the details from
+// the object that knows most about it. Each object's message here names that object.
 func TestRemovalNamesWhatItWaitsFor(t *testing.T) {
 	for reason, want := range map[string]string{
 		clusterv1.MachineDeletingWaitingForPreDrainHookReason:           "its deletion hooks: of the Machine",
@@ -231,6 +236,8 @@ func TestRemovalNamesWhatItWaitsFor(t *testing.T) {
 	}
 }
 
+// Each key is the reason for which the worker's operation waits in the plan, and its value is how the log describes
+// that after 30 seconds.
 func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
 	for reason, want := range map[string]string{
 		controlplanev1.OperationQueuedReason:  "to be updated: the cause",
@@ -250,6 +257,8 @@ func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
 	}
 }
 
+// newWarnings returns the plan's warnings that this run has not printed yet. A warning about the canary pod is not
+// repeated when it spreads to another Machine. A warning about a node's own state is printed for each Machine.
 func TestCanaryWarningIsPrintedOnceAndANodesWarningForEachNode(t *testing.T) {
 	g := NewWithT(t)
 	r := &run{}
@@ -261,6 +270,8 @@ func TestCanaryWarningIsPrintedOnceAndANodesWarningForEachNode(t *testing.T) {
 	g.Expect(r.newWarnings()).To(ConsistOf("Machine b: its next boot may start Talos v1.14.1"))
 }
 
+// Each case changes a healthy cluster, and its key must appear in the progress lines: a running step with its timeout,
+// an unreachable host with its remedy, and a lost quorum even while a failed operation is also reported.
 func TestLinesSayWhatANodeWaitsForAndWhatEndsThat(t *testing.T) {
 	for want, change := range map[string]func(*snapshot){
 		"(Pull): waiting for the registry to serve the images (step Pull times out at ": func(s *snapshot) {
@@ -288,6 +299,8 @@ func TestLinesSayWhatANodeWaitsForAndWhatEndsThat(t *testing.T) {
 	}
 }
 
+// If the control plane finds that a second cluster serves its endpoint, the run is blocked. The line is marked factual,
+// which shows its details without the delay that hides transient advice.
 func TestSecondClusterIsShownAtOnce(t *testing.T) {
 	s := healthy()
 	s.controlPlane.Status.Plan.Reason = controlplanev1.PlanSecondClusterReason
@@ -296,6 +309,8 @@ func TestSecondClusterIsShownAtOnce(t *testing.T) {
 	NewWithT(t).Expect(s.controlPlaneStatus()).To(Equal(line{step: "Found a second cluster", detail: "A second cluster serves", factual: true, activity: blocked}))
 }
 
+// Two Machines have a warning about the canary pod, which differs only in the Node. Only the first is printed, with the
+// host's name, cp, instead of the Machine's, on-cp.
 func TestWarningAboutTheCanaryPodIsPrintedOnceWithTheNameOfAHost(t *testing.T) {
 	r := &run{latest: healthy()}
 	r.latest.plan.Warnings = []string{"Machine on-cp: the canary pod cannot reach Node worker", "Machine on-worker: the canary pod cannot reach Node cp"}

@@ -14,7 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// The control plane resets a node that never joined etcd, and stores no record that the guard could reject.
+// If a controller deletes a Machine during a run, the guard holds the deletion back (Admits is false) until the user
+// confirms it. The prompt must list every disk that the reset of that host erases, because the control plane resets a
+// node that never joined etcd without a later chance to ask.
 func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	s := healthy()
@@ -32,6 +34,8 @@ func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 	w.Expect(shown.String()).To(And(MatchRegexp("ERASES, to reset cp .*system disk"), MatchRegexp("ERASES, to reset cp .*/dev/sdb"), Not(ContainSubstring("worker"))))
 }
 
+// A CA rotation can make the shared secrets file useless, leaving the new secrets only on this computer. --yes alone
+// must not accept that; it needs --revoke-secrets-file. An interactive confirmation is enough.
 func TestUnattendedRunRevokesTheSecretsFileOnlyOnPurpose(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	s := healthy()

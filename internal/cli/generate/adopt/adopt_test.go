@@ -34,6 +34,9 @@ func newNode(g Gomega, cluster *talosctl.Cluster, name, pool string, patches ...
 	return adopt.Node{Source: name, Name: name, Pool: pool, Config: config}
 }
 
+// An adopted node reports its Image Factory schematic. Its content goes into the manifests (writtenOut) only if the
+// image is from the public factory and no kernel argument holds a credential. Otherwise only its ID is written, with a
+// note.
 func TestSchematicContentIsWrittenOnlyIfPublicAndFreeOfCredentials(t *testing.T) {
 	t.Parallel()
 
@@ -67,6 +70,9 @@ func TestSchematicContentIsWrittenOnlyIfPublicAndFreeOfCredentials(t *testing.T)
 	}
 }
 
+// Worker w is the only node of the pool "storage", so comparing nodes cannot show which of its settings are its own.
+// Its Longhorn settings go to the shared patches, but its static address (198.18.0.5) and hostname must not, or new
+// Machines would get them too.
 func TestAddressAndHostnameOfAPoolsOnlyNodeStayOutOfSharedPatches(t *testing.T) {
 	t.Parallel()
 
@@ -85,6 +91,8 @@ func TestAddressAndHostnameOfAPoolsOnlyNodeStayOutOfSharedPatches(t *testing.T) 
 	}
 }
 
+// The cluster's endpoint is the only node's own address. Ichor normally does not dial that address for the Talos API,
+// so adopt must list it in talosAPI.endpoints. VerifiedFolder checks that the node's config stays the same.
 func TestNodeWhoseAddressIsTheEndpointIsAdoptedWithoutAChange(t *testing.T) {
 	t.Parallel()
 

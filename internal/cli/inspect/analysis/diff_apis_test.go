@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// The API server's metrics show that a client still uses an API that Kubernetes 1.38 removes. Only the upgrade that
+// crosses into 1.38 is impossible. If the metrics are unreadable, diff adds a note instead.
 func TestDiffAgainstAClusterRejectsTheRemovalOfARequestedAPI(t *testing.T) {
 	g := NewWithT(t)
 

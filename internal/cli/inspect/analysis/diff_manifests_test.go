@@ -80,6 +80,9 @@ func rendered(g Gomega, side Side) diffSide {
 	return result
 }
 
+// A changed inline manifest is shown by object and field. inlineApp and secretApp return a version of one manifest,
+// stored in the patch or in a Secret. The image's values appear only if neither side comes from a Secret, and those of
+// a Secret object never do.
 func TestPreviewShowsTheObjectsOfAManifestWithoutSecrets(t *testing.T) {
 	const want = `Modified KubeInlineManifestConfig/app:/manifest (Immediate)
 Removed ConfigMap app-1 in the manifests
@@ -108,11 +111,15 @@ Modified Secret app in the manifests
 		})
 	}
 
+	// In a comparison with a node, the running value may have come from a Secret, so only the new one is shown.
 	node := nodeops.Node{System: nodeops.System{Version: "v1.14.1"}, Active: rendered(g, controlPlaneWith(g, secretApp("1")...)).config}
 	diff := rendered(g, controlPlaneWith(g, inlineApp("2")...)).diffFromNode(manifest.Ref{}, assess.Subject{Node: node})
 	g.Expect(yaml.Marshal(diff)).To(And(ContainSubstring("app:2"), Not(MatchRegexp("app:1|hunter"))))
 }
 
+// Given a node's previous config and its recorded inputs, Origins finds the objects whose edits explain the difference.
+// Each case adds, changes or, with an empty text, deletes one of ten objects. Only that object may be named, even if
+// others set the same field or refer to it.
 func TestOriginsAreOnlyTheEditedObjects(t *testing.T) {
 	g := NewWithT(t)
 	sysctl := func(name, key, value string) string {

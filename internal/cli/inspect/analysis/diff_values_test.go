@@ -9,6 +9,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// A changed value is shown as a line diff of its YAML, with three lines of context and a length limit. Equal values
+// still appear as removed and added, because they are the masks of two different secrets.
 func TestValuesAreComparedAsYAMLLines(t *testing.T) {
 	for name, tc := range map[string]struct {
 		from, to any
@@ -27,6 +29,9 @@ func TestValuesAreComparedAsYAMLLines(t *testing.T) {
 	}
 }
 
+// An edit removes field a and sets b to "good". WithoutApplied drops each change whose result the node already runs,
+// such as after a failed change was taken back, comparing the real value instead of its mask. Without running values it
+// drops nothing.
 func TestChangesThatANodeAlreadyRunsAreDropped(t *testing.T) {
 	g := NewWithT(t)
 	removed := FieldDiff{Path: "a", From: "bad"}
@@ -39,6 +44,8 @@ func TestChangesThatANodeAlreadyRunsAreDropped(t *testing.T) {
 		To(And(HaveField("Effect", EffectUnchanged), HaveField("Changes", BeEmpty())))
 }
 
+// The node already runs the kubelet change, which alone needed a restart. Once that is dropped, the machine's effect
+// must be that of the remaining label change.
 func TestEffectIsThatOfTheChangesThatRemain(t *testing.T) {
 	edit := MachineDiff{Effect: "Restart", Changes: []FieldDiff{{Path: "kubelet", Effect: "Restart"}, {Path: "label", Effect: "Immediate"}}}
 

@@ -19,6 +19,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
+// Without Ichor's runtime extension, Cluster API replaces workers for a Kubernetes upgrade. The plan warns of that and
+// names the next missing step, which the test then takes: register the ExtensionConfig, let Cluster API discover it,
+// and label the namespace. A pool that is replaced anyway needs no warning.
 func TestPlanWarnsUntilTheExtensionServesTheWorkers(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()

@@ -18,6 +18,8 @@ func storageOn(name, serial string) string {
 	  spec: {clusterName: lab, preset: longhorn-v1, volume: {type: Partition, diskSelector: 'disk.serial == "%s"'}}}`, name, serial)
 }
 
+// The TalosStorages a and b both select the only machine, and the first by name applies. b must be reported as unused,
+// with the reason.
 func TestStorageThatGovernsNoMachineIsReported(t *testing.T) {
 	g := NewWithT(t)
 	side := controlPlaneWith(g, storageOn("b", "1"), storageOn("a", "2"))
@@ -26,6 +28,8 @@ func TestStorageThatGovernsNoMachineIsReported(t *testing.T) {
 	g.Expect(side.Findings.All()).To(ConsistOf(And(HaveField("Object.Name", "b"), HaveField("Message", ContainSubstring("TalosStorage a comes first")))))
 }
 
+// The edit moves Longhorn's volume from disk 1 to disk 2. From the files alone that is impossible. If the node reports
+// that the volume has failed, so that it was never created, the change applies immediately.
 func TestFilesAreComparedWithTheVolumesThatANodeHas(t *testing.T) {
 	failed := &nodeStorage{volumes: volumes.Statuses{{ID: "u-longhorn", Phase: volumes.PhaseFailed}}}
 
@@ -41,6 +45,8 @@ func TestFilesAreComparedWithTheVolumesThatANodeHas(t *testing.T) {
 	}
 }
 
+// Talos 1.14 mounts user and existing volumes with noexec by default. The diff of an upgrade from 1.13 notes that for
+// each such document, unless it sets mount.secure itself.
 func TestUpgradeThatMountsAVolumeNoexecIsNoted(t *testing.T) {
 	for document, noted := range map[string]bool{
 		"kind: UserVolumeConfig":                         true,

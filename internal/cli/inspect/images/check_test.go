@@ -11,7 +11,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// The mirror at HOST serves every image over HTTP.
+// The mirror at HOST serves every image over HTTP. The check must still report an image if the registry settings would
+// keep a node from pulling it. Each case gives those settings and the expected problem, if any.
 func TestImageIsUnavailableIfANodeWouldNotReachTheMirrorThatHasIt(t *testing.T) {
 	mirror := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(mirror.Close)

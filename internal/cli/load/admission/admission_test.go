@@ -13,6 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 )
 
+// Without an API server, the CLI checks objects against the CRDs itself. Each case gives a manifest and its findings,
+// as a field path and a message. A message must tell how to fix the mistake, and never quote a value that may be
+// secret.
 func TestOfflineValidationExplainsSchemaViolations(t *testing.T) {
 	t.Parallel()
 
@@ -122,6 +125,8 @@ func TestOfflineValidationExplainsSchemaViolations(t *testing.T) {
 	}
 }
 
+// The rules cover the five kinds in the bootstrap provider's CRDs. Checking any other kind is an error, so that it
+// cannot pass as valid.
 func TestOfflineValidationHandlesOnlyIchorKinds(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

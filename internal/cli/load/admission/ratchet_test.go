@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/config/bootstrap/crd"
 )
 
-// A validation rule added after an object was created tolerates the existing value, and allows fixing it.
+// The CEL rule that secretsRef needs clusterName must not lock objects that predate it. Each case gives the spec before
+// and after an update, and whether it is rejected: only if it newly combines secretsRef with clusterSelector.
 func TestSecretsRefWithClusterSelectorIsRejectedOnlyWhenNewlyCombined(t *testing.T) {
 	t.Parallel()
 

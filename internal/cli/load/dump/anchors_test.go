@@ -12,6 +12,9 @@ import (
 
 const itemWithSpec = "- {apiVersion: v1, kind: Node, metadata: {name: a}, spec: %s}\n"
 
+// A dump is decoded one list item at a time, and YAML aliases could expand without bound, so anchors are rejected with
+// a remedy. An alias to an anchor outside its item, or a syntax error, is reported as invalid YAML. item returns a list
+// item with the given spec.
 func TestAnchorsAreRejected(t *testing.T) {
 	const refusal = "YAML anchors (&name) and aliases (*name) are not supported; " + remedy
 

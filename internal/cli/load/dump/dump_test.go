@@ -148,6 +148,8 @@ func TestSizeLimitAppliesBeforeDecoding(t *testing.T) {
 		})
 	}
 
+	// An input of exactly the limit is accepted. It is too large for the pipe buffer, and its temporary file must be
+	// removed.
 	_, err := (&loader{Files: piped([]byte(strings.Repeat(" ", limit-len(nodeB)) + nodeB)), remaining: limit}).load()
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(os.ReadDir(temporary)).To(BeEmpty())
@@ -163,6 +165,9 @@ func asBundleFile(g Gomega, list []byte) string {
 	return strings.ReplaceAll(string(list), ": 10737418240\n", ": 1.073741824e+10\n")
 }
 
+// A Longhorn support bundle writes empty and null values differently from kubectl, as asBundleFile does. With random
+// values in the fields where that matters, and in any order, a bundle must yield the same state as the plain list of
+// its objects.
 func TestSupportBundleYieldsTheSameStateAsItsObjects(t *testing.T) {
 	g := NewWithT(t)
 	data, err := os.ReadFile("testdata/appended-dump.yaml")

@@ -34,6 +34,8 @@ func decodeAll(input string) (objects []any, err error) {
 	return objects, err
 }
 
+// Every input holds the Nodes a and b, in a form that kubectl prints or that results from appending its outputs. nodeA
+// and nodeB are single objects, and listA is a YAML List with Node a.
 func TestEveryKubectlDumpFormatIsDecoded(t *testing.T) {
 	for name, input := range map[string]string{
 		"kind first":            "kind: List\napiVersion: v1\nitems:\n- " + nodeA + "\n- " + nodeB,
@@ -55,6 +57,9 @@ func TestEveryKubectlDumpFormatIsDecoded(t *testing.T) {
 	}
 }
 
+// An incomplete dump could make a node look safe to remove, so a truncated, paged or malformed one must be an error.
+// The error gives the position, but never quotes a value such as "hunter2". nodeA and nodeB are single Nodes, and listA
+// is a YAML List with one.
 func TestMalformedDumpIsReported(t *testing.T) {
 	for name, test := range map[string]struct{ input, want string }{
 		"only comments":        {"# dump\n---\n", "contains no objects"},
@@ -119,6 +124,8 @@ func randomFormat(g Gomega, r *rand.Rand, value any) string {
 	return string(data)
 }
 
+// Each seed appends up to four groups of random objects, as single objects or lists in random formats, with random line
+// endings and text encoding. Decoding must return exactly those objects, in order.
 func TestEveryObjectOfARandomDumpIsDecoded(t *testing.T) {
 	g := NewWithT(t)
 

@@ -68,6 +68,9 @@ func subjectsOf(t *testing.T, set *manifest.Set) []*inventory.Subject {
 	return subjects
 }
 
+// Subjects lists everything that gets a machine config: each Machine and MachinePool, and for a MachineDeployment or
+// MachineSet the Machine that it would create, named "-template". Machines without a TalosConfig are returned
+// separately.
 func TestMachinesAndTemplatesAreListedForRendering(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -89,6 +92,7 @@ func TestMachinesAndTemplatesAreListedForRendering(t *testing.T) {
 	g.Expect(names).To(Equal([]string{"Machine m", "MachineDeployment md-template", "MachinePool pool", "MachineSet ms-template"}))
 	g.Expect(others).To(HaveExactElements(HaveField("Name", "kubeadm"), HaveField("Name", "by-hand")))
 
+	// The template's Machine gets the version, labels and TalosConfig that Cluster API would give it.
 	deployment := subjects[1]
 	g.Expect(deployment.Machine.KubernetesVersion).To(Equal("v1.36.1"), "Cluster API adds the v")
 	g.Expect(deployment.Machine.Kind).To(Equal(machineconfig.KindMachine))
@@ -194,6 +198,9 @@ func TestMachineToRenderIsSelectedByNameOrKind(t *testing.T) {
 	}
 }
 
+// For a MachineDeployment, Ichor renders a Machine and TalosConfig that exist in no file. An error in them must point
+// to the MachineDeployment or TalosConfigTemplate, at the field that the user wrote. Each case gives the subject, the
+// error's source, and the expected object and path.
 func TestRenderErrorsAreAttributedToTheManifestObject(t *testing.T) {
 	t.Parallel()
 
@@ -274,6 +281,8 @@ func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 	}
 }
 
+// Without a secrets bundle in the input, each render generates one, so even masked configs differ in public values such
+// as certificates. Steady must replace those, so that two renders print the same text.
 func TestOutputIsStableWithAGeneratedSecretsBundle(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -10,6 +10,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// Reading a directory notes each subdirectory with manifests that is not read, and how to include it. Hidden
+// directories, kustomizations and those without manifests get no note. Reading fails if the directory itself has no
+// manifest.
 func TestSkippedSubdirectoriesAreReported(t *testing.T) {
 	const (
 		unread   = ": the subdirectory has manifests that are not read: "

@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 )
 
+// Split returns each nonempty document with its index and first line. It pads the data with blank lines, so that a
+// parser's errors have the file's line numbers. Each expected document is {index, line, text}.
 func TestYAMLStreamIsSplitAtDocumentBoundaries(t *testing.T) {
 	t.Parallel()
 
@@ -70,6 +72,8 @@ func load(t *testing.T, content string) (*Set, error) {
 	return Load(Files{Names: []string{Stdin}, Stdin: strings.NewReader(content)}, "team-a", rules)
 }
 
+// load reads manifests with the default namespace team-a. Each item of a List becomes an object with its own line
+// number, and a kind that Ichor does not use, here the Namespace, is listed as ignored.
 func TestManifestLoaderReadsObjectsAndLists(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

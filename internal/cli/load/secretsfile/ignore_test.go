@@ -11,6 +11,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// Writing a plain secrets file adds it to .gitignore, even if its name has glob characters and that file lacks a final
+// newline. setIgnored removes the entry again, as encrypting the file does, so that it can be committed.
 func TestGitIgnoresASecretsFileUntilItIsEncrypted(t *testing.T) {
 	g := NewWithT(t)
 	directory := t.TempDir()

@@ -10,6 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The nodes disagree, so the member list and the leader come from the one that has applied the most entries, a. A
+// member is matched to a Machine by ID, or by Node name if the node is unreachable (c). Unmatched members and Machines
+// are listed too.
 func TestEtcdMembersAreListedWithTheirMachines(t *testing.T) {
 	members := []etcd.Member{{ID: 1, Name: "node-a"}, {ID: 2, Name: "node-b"}, {ID: 3, Name: "node-c"}, {ID: 4, Name: "gone", Learner: true}}
 

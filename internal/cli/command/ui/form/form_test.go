@@ -32,6 +32,9 @@ var sample = &schema{Type: "object", Required: []string{"up"}, Properties: prope
 	}}},
 }}
 
+// The schema sample has one field of each type, such as a string (name), a boolean (up), a free-form object (free) and
+// a list of objects (routes). Each gets a matching control, whose input name is its path under "f/". "@0@" is the
+// placeholder for a list index.
 func TestFormHasAControlForEachSchemaField(t *testing.T) {
 	var got []string
 
@@ -45,6 +48,9 @@ func TestFormHasAControlForEachSchemaField(t *testing.T) {
 	check.Equal(t, "f/routes/@0@/via", fields[7].Item.Fields[0].Name)
 }
 
+// A submitted form has only strings, which Decode converts to the types of the schema sample: name is a string, up a
+// boolean, mtu an integer, port an integer or string, marker an empty object, and free any object in YAML. faults names
+// the inputs that must be rejected.
 func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
 	for name, test := range map[string]struct {
 		query  string
@@ -85,6 +91,9 @@ func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
 	}
 }
 
+// To show a validation error next to its input, NameOf maps a path in the decoded object back to an input's name, or to
+// its nearest parent. Empty rows are dropped, so list index 0 is the form's row 7. The map key "a.b" arrives split at
+// its dot.
 func TestFieldPathMapsToItsFormInputName(t *testing.T) {
 	got := form.Decode(sample, url.Values{"f/routes/3/via": {""}, "f/routes/7/via": {"a"}, "f/labels/5/key": {"a.b"}, "f/name": {""}})
 
