@@ -4,7 +4,8 @@ package main
 
 import "testing"
 
-// The test checks only that the measurement works. make bench checks the times.
+// The plan benchmark must run and return its two results, so that it does not break unnoticed. Only make bench checks
+// the times.
 func TestPlanBenchmarkRunsAtASmallSize(t *testing.T) {
 	t.Parallel()
 

@@ -6,7 +6,9 @@ import (
 	"testing"
 )
 
-// Unlike the duration of a render, its number of allocations does not depend on the hardware.
+// Rendering a machine config may allocate at most maxRenderAllocs times as often as generating one with Talos'
+// machinery library alone (bare). The test counts allocations because, unlike durations, they do not depend on the
+// hardware.
 func TestRenderStaysWithinItsAllocationLimit(t *testing.T) {
 	machines, err := renderMachines()
 	if err != nil {

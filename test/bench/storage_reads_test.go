@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Unlike durations, the number of list requests does not depend on the hardware. In CI, test/integration/longhorn
+// Controllers that wait for Longhorn must use their cache, and list its objects from the API server only to permit a
+// deletion. The test runs the benchmark that counts those requests, with 10 volumes. In CI, test/integration/longhorn
 // checks that waiting needs no lists.
 func TestWaitingControllersMakeNoLonghornListRequests(t *testing.T) {
 	tier.OnlyLong(t)

@@ -139,7 +139,9 @@ func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	g.Expect(named(results, "1 control-plane nodes and 2 workers at full fidelity: ready").measured).To(BeNumerically(">", 0))
 }
 
-// In CI, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged rolls out a patch to more workers than there are slots.
+// The rollout benchmark must run on four nodes and measure something for each of its results, so that it does not break
+// unnoticed. In CI, TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged rolls out a patch to more workers than
+// there are slots.
 func TestRolloutBenchmarkRunsTheCanaryAndBothLoops(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -178,6 +180,9 @@ func named(results []result, name string) result {
 	return result{}
 }
 
+// limited takes a name, the measured value, its unit, the goal and a note. The goal is also the limit, unless
+// failsAbove sets a higher one. Only "writes" exceeds its limit, so it is the one failure. The printed columns are the
+// value, the goal and the limit.
 func TestBenchmarkFailsOnlyAboveItsLimit(t *testing.T) {
 	g := NewWithT(t)
 

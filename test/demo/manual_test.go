@@ -31,7 +31,8 @@ func TestTutorialCommandsPrintWhatThePageShows(t *testing.T) {
 	follow(t, root, stepsOf(t, root, "docs/tutorial.md"))
 }
 
-// Each guide also works on a new demo. They share one here, so the one that replaces a worker is last.
+// The test runs the commands of four how-to guides on the demo cluster, and follow compares their output with the
+// pages. The guides share one demo, so the one that replaces a worker is last.
 func TestGuideCommandsPrintWhatThePagesShow(t *testing.T) {
 	root := useDemo(t)
 

@@ -14,7 +14,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Cluster API's own webhook decides, with the demo's feature gates.
+// Every shipped ClusterClass must pass Cluster API's own validating webhook with the feature gates that the demo sets,
+// so that users can try it there.
 func TestDemoAcceptsTheShippedClasses(t *testing.T) {
 	g := NewWithT(t)
 	g.Expect(feature.MutableGates.SetFromMap(featureGates)).To(Succeed())

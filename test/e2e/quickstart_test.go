@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
+// This is the entry point for the package's Ginkgo specs, which hold the assertions.
 func TestQuickStart(t *testing.T) {
 	ctrllog.SetLogger(GinkgoLogr)
 	RegisterFailHandler(Fail)

@@ -30,7 +30,7 @@ func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 	want := syncOf(later, "a", "b", "c")
 	want.UndoneChangeBegan = earlier
 
-	g.Expect(syncOf(later, "b", "c").Including(syncOf(earlier, "a", "b"))).To(Equal(want), "the lists are merged, and Introduced is the earlier time")
+	g.Expect(syncOf(later, "b", "c").Including(syncOf(earlier, "a", "b"))).To(Equal(want), "the lists are merged, and UndoneChangeBegan is the earlier time")
 	g.Expect(syncOf(later, "b").Including(syncOf(earlier))).To(Equal(syncOf(later, "b")), "an earlier sync without manifests adds nothing")
 	g.Expect(want.Pending()).To(BeTrue())
 	g.Expect(nodeops.ManifestSync{}.Pending()).To(BeFalse())

@@ -29,6 +29,9 @@ func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	}
 }
 
+// Storing a running operation on a Machine also sets Cluster API's skip-remediation annotation, so that a rebooting
+// node is not replaced. Storing the idle state must restore the original annotations, including a skip-remediation that
+// the user had set.
 func TestRunningOperationSuspendsRemediationAndLeavesTheUsersAnnotationAsItWas(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{
 		ID: "id", Work: nodeopstest.Upgrade, Step: nodeops.StepDrain, Since: nodeopstest.Now,

@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// A trial is the record of one config change on a node. The change can be taken back until its watch period ends.
+// A config change can be taken back during a watch period that starts at Trial.Time. WatchedFrom resets that time for
+// another stage of the same change, which has the same goal, and leaves it alone for any other work.
 func TestOnlyWorkOfTheTrialRestartsItsWatchPeriod(t *testing.T) {
 	state := nodeops.State{History: nodeops.History{Trial: nodeops.Trial{Goal: "goal"}}}
 	watchedFrom := func(work nodeops.Work) time.Time { return state.WatchedFrom(nodeopstest.Now, work).History.Trial.Time }
@@ -41,6 +42,7 @@ func TestFirstFailureIsKeptUntilWorkOfAnotherGoalOrKindFails(t *testing.T) {
 	check.EqualIn(t, "another kind of work", "second", state.WithFailure("second").Failure.Message)
 }
 
+// WithWarning takes a topic and a detail. It appends to the earlier warnings, and ignores one whose detail is empty.
 func TestWarningsWithADetailAccumulate(t *testing.T) {
 	state := nodeops.State{}.WithWarning("canary", "forbidden").WithWarning("labels", "").WithWarning("workloads", "timeout")
 

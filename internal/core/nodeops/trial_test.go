@@ -55,8 +55,9 @@ func TestInvestigationAwaitsItsComparisonUntilTheChangeIsUndoneAndThenRepeatsOnl
 	}
 }
 
-// A provider may reclaim an interruptible node at any time. Phase Repeated is the second attempt at a change, after the
-// node or a workload failed.
+// A provider may reclaim an interruptible node at any time, so its loss is not blamed on a change (MayBeReclaimed). The
+// exception is a second loss, when the change is applied again (phase Repeated) after the node itself had failed. Each
+// value is the expected result for that phase after a node failure.
 func TestLostNodeIsExcusedAsReclaimedOnlyIfItIsInterruptibleAndWasNotLostWithTheChangeBefore(t *testing.T) {
 	for phase, afterNodeFailure := range map[nodeops.InvestigationPhase]bool{
 		"": true, nodeops.InvestigationUndoing: true, nodeops.InvestigationTakingBack: true, nodeops.InvestigationUndone: true, nodeops.InvestigationRepeated: false,
@@ -78,7 +79,9 @@ func TestSuspectWorkloadIsRecognizedByNameWhateverItsAvailability(t *testing.T) 
 	check.Equal(t, false, d.IsSuspect(nodeops.Workload{Name: "db"}))
 }
 
-// A conclusive outage fails a change at once, without a test of whether an undo ends it. Stalled means that no pod is starting.
+// An application's outage may be a coincidence, so Ichor tests whether an undo ends it. That test is skipped
+// (conclusive) for a DaemonSet in kube-system, a workload from the config, and a bare Pod that has ended. Stalled means
+// that no pod is starting.
 func TestOutageIsConclusiveOnlyForAPartOfTheNodeOrItsConfigOrForAnEndedPod(t *testing.T) {
 	for name, test := range map[string]struct {
 		workload            nodeops.Workload
@@ -100,6 +103,8 @@ func TestOutageIsConclusiveOnlyForAPartOfTheNodeOrItsConfigOrForAnEndedPod(t *te
 	}
 }
 
+// Worst returns the first outage in which no pod is starting (Stalled), or else the first of all. Each case passes the
+// first count outages of the list.
 func TestFirstStalledOutageIsTheWorst(t *testing.T) {
 	outages := nodeops.Outages{{Cause: "a"}, {Cause: "b"}, {Cause: "c", Stalled: true}, {Cause: "d", Stalled: true}}
 

@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// A goal identifies the desired state for one kind of work. Here the config's goal is "new", and the upgrade's goal
+// could not be determined, which must not cancel an upgrade.
 func TestWorkIsSupersededOnlyIfTheDesiredStateOfItsKindIsKnownAndDiffers(t *testing.T) {
 	a := nodeops.Assessment{Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: "new"}}
 

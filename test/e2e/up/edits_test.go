@@ -60,6 +60,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l := newLab(t, installed, talossim.Options{Kubernetes: true}, 3, 1)
 	l.write("sysctl.yaml", sysctlPatch)
 
+	// An interrupted run names the unfinished nodes and leaves no process behind, and the next run finishes.
 	interrupted := l.startUp("--yes")
 	l.Eventually(interrupted.output).Should(gbytes.Say(`lab-cp-\d: `))
 	l.Expect(interrupted.Process.Signal(syscall.SIGINT)).To(Succeed())
@@ -73,6 +74,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 		l.resumesAChangeThatTalosHasUndone()
 	}
 
+	// Upgrade Kubernetes and Talos. Afterward, the folder matches all four nodes.
 	l.edit("cluster.yaml", "version: v1.35.4", "version: v1.36.1")
 	l.upgradesAlthoughKilled()
 	l.Expect(l.kubernetesNodes()).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", "v1.36.1")))
@@ -82,6 +84,7 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	l.Expect(l.exits(l.start("etcd", "restore", "--dir", folder, "snapshot"), 2)).To(ContainSubstring("up lab --watch"))
 	l.Expect(l.watch.Check(t.Context())).To(Succeed())
 
+	// The next run carries out a requested deletion.
 	l.succeeds("delete-cluster", "--dir", folder, "--yes")
 	l.Expect(l.up(0, "--yes")).To(ContainSubstring("The Cluster is deleted"))
 	l.Expect(l.calls("Reset")).To(BeZero(), "the hosts are retained")
@@ -174,15 +177,18 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.Expect(l.follow(declined, "rotate-ca")).To(ContainSubstring("Canceled the request"))
 	l.Expect(l.changes()).To(Equal(before))
 
+	// A changed endpoint is rejected.
 	l.edit("cluster.yaml", `host: "`+l.endpoint, `host: "lab.invalid`)
 	l.Expect(l.up(1)).To(ContainSubstring(l.state() + " holds the secrets of a Cluster lab with another endpoint"))
 	l.edit("cluster.yaml", `host: "lab.invalid`, `host: "`+l.endpoint)
 
+	// Without the state and the secrets file, up must not reinstall the hosts.
 	l.Expect(os.Rename(l.state(), filepath.Join(l.Home, "lost"))).To(Succeed())
 	l.Expect(os.Remove(filepath.Join(l.Home, secretsFile))).To(Succeed())
 	l.Expect(l.up(1, "--yes")).To(And(ContainSubstring("lab-cp-1: already has a config"), ContainSubstring("clusterctl-ichor adopt")))
 	l.Expect(l.state()).NotTo(BeADirectory())
 
+	// adopt regenerates the folder and the secrets file from the running nodes.
 	l.Expect(os.RemoveAll(filepath.Join(l.Home, folder))).To(Succeed())
 	l.succeeds("adopt", "--name", folder, "--output-dir", folder, "--secrets-file", "secrets.yaml", "--talosconfig", "lost/talosconfig",
 		"--nodes", site.Addresses(l.nodes["lab-cp-1"], l.nodes["lab-worker-2"]))
@@ -191,6 +197,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.Expect(l.up(2, "--secrets-file", "secrets.yaml")).To(And(ContainSubstring(`is managed by "up on`), ContainSubstring("--take-over")))
 	l.Expect(l.upWithPipedSecrets("n")).To(ContainSubstring("node-operations: Enabled"))
 
+	// A patch is blocked until node operations are enabled, and --prune deletes no control-plane Machine.
 	l.remove(adopt.ControlPlaneMachinesFile)
 	l.write("sysctl.yaml", sysctlPatch)
 	blocked := l.up(1, "--prune")

@@ -37,7 +37,9 @@ import (
 
 const nextTalos = "v1.14.1"
 
-// The test is not parallel, because its real API servers use both cores of a small host.
+// up --watch creates a cluster from a folder, and keeps its state private and locked against a second run. Other
+// commands work while it runs, and the cluster finally takes over its own management. The test is not parallel, because
+// its real API servers use both cores of a small host.
 func TestUpCreatesAClusterThatBecomesSelfHosted(t *testing.T) {
 	l := newFullLab(t)
 

@@ -26,8 +26,9 @@ spec:
   documents: [{kind: Config, config: {machine: {kubelet: {extraConfig: {evictionHard: {nodefs.available: 85%}}}}}}]
 `
 
-// Each command has to start the management cluster itself. To share the time, other tests run enable-operations,
-// rotate-ca and delete-cluster.
+// The commands that up suggests must work after it has exited, when each has to start the management cluster itself.
+// The first argument of l.up is the expected exit code, and l.follow runs the command that an output suggests. Other
+// tests cover enable-operations, rotate-ca and delete-cluster.
 func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestRemedyCommandsAnnotateOrDeleteTheirTargets, TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked and TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause.
 	t.Parallel()
@@ -38,6 +39,7 @@ func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	l.stopsOnAFullDisk()
 	l.up(0, "--yes")
 
+	// Request a reboot, and cancel it with the suggested command.
 	l.succeeds("reboot", "lab-worker-1", "--dir", folder)
 	l.Expect(l.follow(l.up(2), "reboot")).To(ContainSubstring("Canceled the request"))
 
@@ -57,6 +59,7 @@ func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	l.Expect(l.follow(aborted, "retry")).To(ContainSubstring("Requested a retry on lab-worker-1"))
 
 	l.remove("eviction.yaml")
+	// A replacement resets the worker's host, which then joins again.
 	l.succeeds("replace", "lab-worker-1", "--dir", folder, "--yes")
 	l.Expect(l.up(0, "--yes", "--prune")).To(MatchRegexp(`Joined with Talos \S+: lab-worker-1`))
 	l.Expect(worker.CallCount("Reset")).To(Equal(1))

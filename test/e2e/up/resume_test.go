@@ -16,8 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The test must build the earlier releases. In CI, TestReleasedStateOpensWholeAndMatchesItsFolder reads the first one's
-// state file, and TestUpAppliesEditsToTheManifestFolder resumes an upgrade after a kill.
+// The current up must continue from the state that each of these earlier commits wrote. The test has to build them, so
+// it runs only in the long tier. In CI, TestReleasedStateOpensWholeAndMatchesItsFolder reads the first one's state
+// file, and TestUpAppliesEditsToTheManifestFolder resumes an upgrade after a kill.
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -46,6 +46,7 @@ var (
 	infrastructure string
 )
 
+// This is the entry point for the package's Ginkgo specs, which run Cluster API's own end-to-end tests against Ichor.
 func TestClusterAPIUpstreamSpecsPass(t *testing.T) {
 	ctrl.SetLogger(GinkgoLogr)
 	RegisterFailHandler(Fail)

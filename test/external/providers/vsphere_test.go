@@ -200,7 +200,9 @@ func (c *cluster) vMotion() {
 	})
 }
 
-// The shipped ClusterClass gets the infrastructure of the vSphere template, as its header advises.
+// The shipped ClusterClass must work on vSphere once its simulated infrastructure templates are replaced with those of
+// the vSphere template, as its header advises. The test makes that replacement, creates a cluster from the class,
+// scales it and upgrades Kubernetes.
 func TestClusterClass(t *testing.T) {
 	if *providerName != "vsphere" {
 		t.Skip("runs on vSphere")

@@ -209,7 +209,9 @@ func checksums(log, word string) sets.Set[string] {
 	return sums
 }
 
-// The simulator runs no containers, so this runs the writer as a process.
+// The Longhorn suite detects data loss with a script that writes checksummed records, and lists the intact ones as
+// "found" when it restarts. After one record is deleted and another changed, exactly those two must be missing from
+// that list. The simulator runs no containers, so the script runs as a process here.
 func TestLonghornWriterNoticesLostAndChangedRecords(t *testing.T) {
 	g := NewWithT(t)
 	folder := t.TempDir()

@@ -15,6 +15,8 @@ const auditLines = `{"stage":"ResponseComplete","auditID":"1","verb":"get","requ
 {"stage":"ResponseComplete","auditID":"3","verb":"watch","requestURI":"/c","user":{"username":"me"},"objectRef":{"resource":"leases","apiGroup":"coordination.k8s.io"},"responseStatus":{"code":200}}
 {"stage":"ResponseComplete","auditID":"5","verb":"get","user":{"userna`
 
+// auditLines is a sample of the API server's audit log, and requestsOf must return only the requests of the user "me".
+// A management cluster that was started without auditing must return an error instead of an empty list.
 func TestAuditLogIsParsedByUser(t *testing.T) {
 	g := NewWithT(t)
 
@@ -31,6 +33,8 @@ func TestAuditLogIsParsedByUser(t *testing.T) {
 	g.Expect(err).To(MatchError(ContainSubstring("Options.Audit")))
 }
 
+// Live reports whether a request is a read that bypasses the cache. An informer's lists do not count, and are
+// recognized by their limit or resourceVersion parameter.
 func TestLiveReadsAreDistinguishedFromInformerLists(t *testing.T) {
 	const secrets = "/api/v1/namespaces/ns/secrets"
 
@@ -38,14 +42,14 @@ func TestLiveReadsAreDistinguishedFromInformerLists(t *testing.T) {
 		verb, uri string
 		want      bool
 	}{
-		"an object":                       {"get", secrets + "/a", true},
-		"a list":                          {"list", secrets, true},
-		"a list of some":                  {"list", secrets + "?labelSelector=a%3Db", true},
-		"an informer's first list":        {"list", secrets + "?limit=500&resourceVersion=0", false},
-		"an informer's list after a loss": {"list", secrets + "?resourceVersion=17", false},
-		"its list without a version":      {"list", secrets + "?limit=500", false},
-		"a watch":                         {"watch", secrets + "?watch=true", false},
-		"a write":                         {"patch", secrets + "/a", false},
+		"an object":                       {verb: "get", uri: secrets + "/a", want: true},
+		"a list":                          {verb: "list", uri: secrets, want: true},
+		"a list of some":                  {verb: "list", uri: secrets + "?labelSelector=a%3Db", want: true},
+		"an informer's first list":        {verb: "list", uri: secrets + "?limit=500&resourceVersion=0", want: false},
+		"an informer's list after a loss": {verb: "list", uri: secrets + "?resourceVersion=17", want: false},
+		"its list without a version":      {verb: "list", uri: secrets + "?limit=500", want: false},
+		"a watch":                         {verb: "watch", uri: secrets + "?watch=true", want: false},
+		"a write":                         {verb: "patch", uri: secrets + "/a", want: false},
 	}
 
 	for name, test := range tests {

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
+// The test logger prints up to verbosity 7. It drops controller-runtime's periodic dump of a queue (workqueue_items),
+// but keeps an error with the same text.
 func TestLoggerDropsTheWorkqueueDumpAndKeepsOtherMessages(t *testing.T) {
 	g := NewWithT(t)
 

@@ -35,6 +35,8 @@ func TestMain(m *testing.M) {
 	select {}
 }
 
+// The test runs its own binary as a child, which starts a management cluster in dir and prints childReady. After that
+// child is killed without a chance to clean up, its etcd and API server must exit too.
 func TestKilledTestProcessLeavesNoServerRunning(t *testing.T) {
 	tier.OnlyLong(t) // TestUpAppliesEditsToTheManifestFolder kills a process that has started the same servers.
 

@@ -10,21 +10,23 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// Repeating Bootstrap on the same node is allowed if it does not create a second etcd cluster.
+// The invariant reports one violation if Bootstrap was called on several nodes, and one if several etcd clusters were
+// created. Repeating the call on the same node is otherwise allowed. transcript is the nodes' call log, made is the
+// number of etcd clusters, and faults is the expected number of violations.
 func TestBootstrapMayTakeEffectOnlyOnce(t *testing.T) {
 	tests := map[string]struct {
 		transcript string
 		made       int
 		faults     int
 	}{
-		"none":                         {"cp1: boots v1.14.1\n", 0, 0},
-		"one":                          {"cp1: Bootstrap by os:admin: OK\n", 1, 0},
-		"call whose response was lost": {"cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: AlreadyExists\n", 1, 0},
-		"call that came too early":     {"cp1: Bootstrap by os:admin: FailedPrecondition\ncp1: Bootstrap by os:admin: OK\n", 1, 0},
-		"call that was forgotten":      {"cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", 1, 0},
-		"two on one node":              {"cp1: Bootstrap by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", 2, 1},
-		"two on two nodes":             {"cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: OK\n", 2, 2},
-		"failed call on another node":  {"cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: Unavailable\n", 1, 1},
+		"none":                         {transcript: "cp1: boots v1.14.1\n", made: 0, faults: 0},
+		"one":                          {transcript: "cp1: Bootstrap by os:admin: OK\n", made: 1, faults: 0},
+		"call whose response was lost": {transcript: "cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: AlreadyExists\n", made: 1, faults: 0},
+		"call that came too early":     {transcript: "cp1: Bootstrap by os:admin: FailedPrecondition\ncp1: Bootstrap by os:admin: OK\n", made: 1, faults: 0},
+		"call that was forgotten":      {transcript: "cp1: Bootstrap and loses power by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", made: 1, faults: 0},
+		"two on one node":              {transcript: "cp1: Bootstrap by os:admin: OK\ncp1: Bootstrap by os:admin: OK\n", made: 2, faults: 1},
+		"two on two nodes":             {transcript: "cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: OK\n", made: 2, faults: 2},
+		"failed call on another node":  {transcript: "cp1: Bootstrap by os:admin: OK\ncp2: Bootstrap by os:admin: Unavailable\n", made: 1, faults: 1},
 	}
 
 	for name, test := range tests {

@@ -53,7 +53,9 @@ func (c *cluster) join(kind machine.Type, name string) *talossim.Node {
 	return node
 }
 
-// A machine counts as disrupted from the moment its member leaves etcd until it is destroyed, regardless of its node's health.
+// The Disturbances invariant allows one disrupted node at a time. A machine counts from the moment its member leaves
+// etcd until it is destroyed, whatever its health, while a reset or destroyed worker does not. Each case acts on five
+// control-plane nodes, and fault is the expected violation, if any.
 func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 	tests := map[string]struct {
 		do    func(c *cluster, nodes []*talossim.Node)

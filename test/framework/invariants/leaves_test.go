@@ -30,8 +30,9 @@ func leaving(name, reason string) *clusterv1.Machine {
 	return machine
 }
 
-// Removing an etcd member before its Machine is drained is a violation, whether the member leaves by itself or another
-// node removes it.
+// Removing an etcd member before its Machine is drained is a violation (fault), whether the member leaves by itself or
+// another node removes it. Each case takes out the member of cp3 while the management cluster has only the given
+// Machine. leaving returns a Machine that is being deleted, and Left reports a removal after a drain.
 func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 	drained := clusterv1.MachineDeletingWaitingForPreTerminateHookReason
 	drains := clusterv1.MachineDeletingDrainingNodeReason
@@ -72,7 +73,9 @@ func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 	}
 }
 
-// The old management cluster keeps a paused copy of a restored Machine, and nothing of a moved one.
+// After a move or a restore, the invariant must check a member's removal against the Machine in the new management
+// cluster (to). The old one (from) keeps a paused copy of a restored Machine, and nothing of a moved one. holding
+// builds a fake client with the given Machines.
 func TestMemberRemovalIsJudgedByTheNewManagementCluster(t *testing.T) {
 	running := machineOf("TalosControlPlane", "cp3", nil)
 	drained := leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)
@@ -114,7 +117,9 @@ func TestMemberThatNeverStartedMayBeRemoved(t *testing.T) {
 	c.Expect(c.broken()).NotTo(HaveKey(invariants.Leaves))
 }
 
-// A manager may be killed at any moment, and its call to remove an etcd member must still be checked.
+// A manager may be killed at any moment, and its call to remove an etcd member must still be checked. Here the call is
+// canceled exactly while the check reads the drained Machine. That read must still succeed, so that the removal is
+// recorded without a violation.
 func TestMemberRemovalIsCheckedAfterTheCallerIsKilled(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 	leaver := c.Nodes()[2]

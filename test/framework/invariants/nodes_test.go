@@ -16,7 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// The scenarios verify that the user agent matches the real Cluster API.
+// Cluster API, an infrastructure provider and the user may delete a Node, but Ichor may not. The invariant tells them
+// apart by the user agent in the audit log. by is the agent that it must record for the deletion of cp1, and fault is
+// the expected violation, if any.
 func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 	line := func(verb, resource, agent string) string {
 		return `{"kind":"Event","apiVersion":"audit.k8s.io/v1","verb":"` + verb + `","userAgent":"` + agent +

@@ -20,6 +20,8 @@ import (
 
 const keyLine = "MC4CAQAwBQYDK2VwBCIEIHrPMtW4cV5ZfHnRZ"
 
+// texts maps secret values to the Secret and key that they come from. Each case searches a log (place) for them, and
+// expects findings that name the origin. A very short value is ignored, because it would match by chance.
 func TestLeakedSecretIsFoundAsPlainTextBase64OrOneOfItsLines(t *testing.T) {
 	texts := Texts{}
 	texts.Add("hunter2-hunter2!", "ns/registry password")
@@ -30,14 +32,14 @@ func TestLeakedSecretIsFoundAsPlainTextBase64OrOneOfItsLines(t *testing.T) {
 		place string
 		want  []string
 	}{
-		"nothing":           {`{"msg":"Rendered the machine config","Secret":{"name":"registry"}} short`, nil},
-		"verbatim":          {"password hunter2-hunter2! refused", []string{"the log has a value of ns/registry password"}},
-		"at the end":        {"hunter2-hunter2!", []string{"the log has a value of ns/registry password"}},
-		"a part alone":      {"hunter2-hunter2", nil},
-		"encoded":           {base64.StdEncoding.EncodeToString([]byte("hunter2-hunter2!")), []string{"the log has a value of ns/registry password"}},
-		"encoded with more": {base64.StdEncoding.EncodeToString([]byte("hunter2-hunter2!\nuser: x")), []string{"the log has a value of ns/registry password"}},
-		"in one line":       {`-----BEGIN KEY-----\n` + keyLine + `\n-----END KEY-----`, []string{"the log has a value of ns/c-ca tls.key"}},
-		"two": {keyLine + keyLine + "hunter2-hunter2!", []string{
+		"nothing":           {place: `{"msg":"Rendered the machine config","Secret":{"name":"registry"}} short`},
+		"verbatim":          {place: "password hunter2-hunter2! refused", want: []string{"the log has a value of ns/registry password"}},
+		"at the end":        {place: "hunter2-hunter2!", want: []string{"the log has a value of ns/registry password"}},
+		"a part alone":      {place: "hunter2-hunter2"},
+		"encoded":           {place: base64.StdEncoding.EncodeToString([]byte("hunter2-hunter2!")), want: []string{"the log has a value of ns/registry password"}},
+		"encoded with more": {place: base64.StdEncoding.EncodeToString([]byte("hunter2-hunter2!\nuser: x")), want: []string{"the log has a value of ns/registry password"}},
+		"in one line":       {place: `-----BEGIN KEY-----\n` + keyLine + `\n-----END KEY-----`, want: []string{"the log has a value of ns/c-ca tls.key"}},
+		"two": {place: keyLine + keyLine + "hunter2-hunter2!", want: []string{
 			"the log has a value of ns/c-ca tls.key", "the log has a value of ns/registry password",
 		}},
 	}

@@ -28,7 +28,9 @@ func (l *log) Next() ([]harness.Request, error) {
 
 const forever = 1 << 30
 
-// Repeated writes fail the check even if they change nothing.
+// Steady passes once the managers and nodes have been quiet for 400 ms, and fails if that does not happen within 2 s.
+// Reads, leases, events and other namespaces do not count. Each case repeats a request of the manager "m", or a call to
+// a node, a number of times or forever. fault is the expected error, if any.
 func TestRepeatedWritesFailTheSteadyStateCheck(t *testing.T) {
 	request := func(verb, resource, subresource string) []harness.Request {
 		return []harness.Request{{Verb: verb, Resource: resource, Subresource: subresource, Namespace: "ns", Name: "x"}}

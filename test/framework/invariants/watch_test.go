@@ -225,6 +225,9 @@ func TestFinishReportsTheViolationsOfTheTestButNotThoseOfItsTeardown(t *testing.
 	c.Expect(brokenOf(t, c.watch.Finish())).To(HaveKey(invariants.Disturbances), "the test of this watch has not ended")
 }
 
+// Two of three nodes lose power, which would violate two invariants. The test allows two disrupted nodes and pauses the
+// quorum invariant, so nothing may be reported, even after it resumes. Most is the largest number of nodes that were
+// disrupted at once.
 func TestPausedInvariantRecordsNoViolation(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
@@ -292,7 +295,9 @@ func machineOf(kind, name string, annotations map[string]string) *clusterv1.Mach
 	}}
 }
 
-// Only a watch can see that the Machine was created without its pre-terminate hook.
+// A Machine of a TalosControlPlane must have its pre-terminate hook from its creation, or it could be deleted without
+// leaving etcd. The invariant watches Machines, so it must report one that gets the hook only later. fault is the
+// expected violation, if any.
 func TestHookAddedAfterMachineCreationViolatesAnInvariant(t *testing.T) {
 	hook := map[string]string{controlplanev1.PreTerminateHookAnnotation: ""}
 

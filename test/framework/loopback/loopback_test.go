@@ -40,6 +40,8 @@ func TestAddressIsExclusiveUntilFreed(t *testing.T) {
 	g.Expect(mine.Hold(address)).To(Succeed())
 }
 
+// Address reserves a loopback address on which the given ports are free. It must fail if a listener has one of those
+// ports on all addresses.
 func TestAddressRequiresAllPortsToBeFree(t *testing.T) {
 	g := NewWithT(t)
 	r := reservations(t)

@@ -46,8 +46,9 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: here}
 subjects: [{kind: ServiceAccount, name: me, namespace: system}]
 `
 
-// Granted expands the roles of one account into single permissions, and reports any role with a wildcard. Compare then
-// reports each forbidden request as missing, and each permission that no request used as unused.
+// Granted expands the roles that rolesYAML binds to the account "me" into single permissions, and reports any role with
+// a wildcard. Compare then reports each forbidden request (403) as missing, and each permission that no request used as
+// unused.
 func TestMissingUnusedAndWildcardRBACPermissionsAreFound(t *testing.T) {
 	g := NewWithT(t)
 
@@ -89,23 +90,27 @@ func TestMissingUnusedAndWildcardRBACPermissionsAreFound(t *testing.T) {
 		"unused: patch things.a.example.com in every namespace",
 	}))
 
+	// The read of a Secret now uses its permission, because it is in the right namespace.
 	requests[4].Namespace = "system"
 	g.Expect(Compare([]Permission{secrets, healthz, one}, requests[4:6])).To(Equal([]string{"unused: get configmaps. one in namespace system"}))
 	g.Expect(Compare([]Permission{secrets, healthz}, requests[4:6])).To(BeEmpty())
 }
 
+// The audit log shows one verb per request, but some requests need a second permission: an apply that creates an
+// object, a watch that begins with a list, and an event, whose repetitions are patched. needed must list both verbs,
+// and Compare must report neither as unused.
 func TestRequestsSuchAsServerSideApplyNeedTwoRBACVerbs(t *testing.T) {
 	tests := map[string]struct {
 		request harness.Request
 		want    []string
 	}{
-		"an apply that creates an object": {harness.Request{Verb: "patch", Code: 201}, []string{"patch", "create"}},
-		"a patch":                         {harness.Request{Verb: "patch", Code: 200}, []string{"patch"}},
-		"a watch that lists":              {harness.Request{Verb: "watch", URI: "/api/v1/pods?sendInitialEvents=true&watch=true"}, []string{"watch", "list"}},
-		"a watch":                         {harness.Request{Verb: "watch", URI: "/api/v1/pods?watch=true"}, []string{"watch"}},
-		"a watch from now on":             {harness.Request{Verb: "watch", URI: "/api/v1/pods?sendInitialEvents=false&watch=true"}, []string{"watch"}},
-		"an event":                        {harness.Request{Verb: "create", Group: "events.k8s.io", Resource: "events", Code: 201}, []string{"create", "patch"}},
-		"another object":                  {harness.Request{Verb: "create", Group: "a.example.com", Resource: "events", Code: 201}, []string{"create"}},
+		"an apply that creates an object": {request: harness.Request{Verb: "patch", Code: 201}, want: []string{"patch", "create"}},
+		"a patch":                         {request: harness.Request{Verb: "patch", Code: 200}, want: []string{"patch"}},
+		"a watch that lists":              {request: harness.Request{Verb: "watch", URI: "/api/v1/pods?sendInitialEvents=true&watch=true"}, want: []string{"watch", "list"}},
+		"a watch":                         {request: harness.Request{Verb: "watch", URI: "/api/v1/pods?watch=true"}, want: []string{"watch"}},
+		"a watch from now on":             {request: harness.Request{Verb: "watch", URI: "/api/v1/pods?sendInitialEvents=false&watch=true"}, want: []string{"watch"}},
+		"an event":                        {request: harness.Request{Verb: "create", Group: "events.k8s.io", Resource: "events", Code: 201}, want: []string{"create", "patch"}},
+		"another object":                  {request: harness.Request{Verb: "create", Group: "a.example.com", Resource: "events", Code: 201}, want: []string{"create"}},
 	}
 
 	for name, test := range tests {

@@ -28,6 +28,7 @@ func TestSimProviderFollowsTheInfrastructureContract(t *testing.T) {
 	s.Create(builder.Cluster(scenario.Cluster).Light())
 
 	object := &infrav1.SimCluster{}
+	// The Cluster gets the SimCluster's readiness, failure domains and endpoint.
 	s.Patch(object, scenario.Cluster, func() {
 		object.Spec.FailureDomains = []clusterv1.FailureDomain{{Name: "rack-1", ControlPlane: new(true)}, {Name: "rack-2", ControlPlane: new(false)}}
 	})
@@ -45,10 +46,12 @@ func TestSimProviderFollowsTheInfrastructureContract(t *testing.T) {
 	}))
 	s.Expect(object.Spec.ControlPlaneEndpoint).To(Equal(infrav1.APIEndpoint{Host: object.Spec.ControlPlaneEndpoint.Host, Port: 6443}))
 
+	// The endpoint is immutable.
 	before := object.DeepCopy()
 	object.Spec.ControlPlaneEndpoint.Port = 7443
 	s.Expect(s.Client.Patch(s.Ctx, object, client.MergeFrom(before))).To(MatchError(ContainSubstring("the endpoint of a cluster cannot be changed")))
 
+	// The Machine gets the SimMachine's provider ID, addresses, failure domain and readiness.
 	s.Create(builder.ControlPlaneMachine(scenario.Cluster, "cp1"))
 
 	machine := &clusterv1.Machine{}

@@ -32,10 +32,10 @@ func TestScenarioFailureNamesItsStep(t *testing.T) {
 		do   func(s *Scenario)
 		want string
 	}{
-		"in a step":      {func(s *Scenario) { s.within("bootstrap", func() { waitInVain(s) }) }, `in the step "bootstrap":`},
-		"in a later one": {func(s *Scenario) { s.within("create", func() {}); s.within("scale", func() { waitInVain(s) }) }, `in the step "scale":`},
-		"between steps":  {func(s *Scenario) { s.within("scale", func() {}); waitInVain(s) }, `after the step "scale":`},
-		"before any":     {waitInVain, "\nTimed out"},
+		"in a step":      {do: func(s *Scenario) { s.within("bootstrap", func() { waitInVain(s) }) }, want: `in the step "bootstrap":`},
+		"in a later one": {do: func(s *Scenario) { s.within("create", func() {}); s.within("scale", func() { waitInVain(s) }) }, want: `in the step "scale":`},
+		"between steps":  {do: func(s *Scenario) { s.within("scale", func() {}); waitInVain(s) }, want: `after the step "scale":`},
+		"before any":     {do: waitInVain, want: "\nTimed out"},
 	}
 
 	for name, tt := range tests {

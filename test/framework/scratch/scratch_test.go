@@ -57,16 +57,17 @@ func play(t *testing.T, role string) (*exec.Cmd, string) {
 	return command, lines.Text()
 }
 
-// The next process that creates a directory deletes a killed process's files, except for logs, which are kept for a
-// day. A running process's directory is kept.
+// The next process that creates a scratch directory deletes a killed process's files, except for logs, which are kept
+// for a day. A running process's directory is kept. play starts a child process that creates such a directory, and then
+// waits or ends.
 func TestTemporaryFilesOfAKilledProcessAreDeleted(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 
 	g := NewWithT(t)
-	living, mine := play(t, "waits")
-	killed, left := play(t, "waits")
+	living, livingDir := play(t, "waits")
+	killed, killedDir := play(t, "waits")
 
-	for _, dir := range []string{mine, left} {
+	for _, dir := range []string{livingDir, killedDir} {
 		g.Expect(os.MkdirAll(filepath.Join(dir, "etcd", "member"), 0o700)).To(Succeed())
 		g.Expect(os.WriteFile(filepath.Join(dir, "etcd", "member", "db"), []byte("x"), 0o600)).To(Succeed())
 		g.Expect(os.WriteFile(filepath.Join(dir, "etcd.log"), []byte("x"), 0o600)).To(Succeed())
@@ -77,17 +78,17 @@ func TestTemporaryFilesOfAKilledProcessAreDeleted(t *testing.T) {
 
 	next, _ := play(t, "ends")
 	g.Expect(next.Wait()).To(Succeed())
-	g.Expect(filepath.Join(mine, "etcd", "member", "db")).To(BeAnExistingFile())
-	g.Expect(filepath.Join(left, "etcd", "member", "db")).NotTo(BeAnExistingFile())
-	g.Expect(filepath.Join(left, "etcd.log")).To(BeAnExistingFile())
+	g.Expect(filepath.Join(livingDir, "etcd", "member", "db")).To(BeAnExistingFile())
+	g.Expect(filepath.Join(killedDir, "etcd", "member", "db")).NotTo(BeAnExistingFile())
+	g.Expect(filepath.Join(killedDir, "etcd.log")).To(BeAnExistingFile())
 
 	old := time.Now().Add(-48 * time.Hour)
-	g.Expect(os.Chtimes(filepath.Join(left, "etcd.log"), old, old)).To(Succeed())
+	g.Expect(os.Chtimes(filepath.Join(killedDir, "etcd.log"), old, old)).To(Succeed())
 
 	next, _ = play(t, "ends")
 	g.Expect(next.Wait()).To(Succeed())
-	g.Expect(left).NotTo(BeADirectory())
-	g.Expect(filepath.Join(mine, "etcd.log")).To(BeAnExistingFile())
+	g.Expect(killedDir).NotTo(BeADirectory())
+	g.Expect(filepath.Join(livingDir, "etcd.log")).To(BeAnExistingFile())
 
 	g.Expect(living.Process.Kill()).To(Succeed())
 	g.Expect(living.Wait()).To(MatchError(ContainSubstring("killed")))

@@ -11,6 +11,8 @@ import (
 	"time"
 )
 
+// This test is built with a virtual clock, which advances only when all goroutines wait. A garbage collection must take
+// no time, and a timer of one second exactly one second.
 func TestClockMovesOnlyToTheNextTimer(t *testing.T) {
 	start := time.Now()
 
@@ -23,7 +25,9 @@ func TestClockMovesOnlyToTheNextTimer(t *testing.T) {
 	}
 }
 
-// gRPC retries a call on a closed connection in such a loop, until another goroutine replaces the connection.
+// With the virtual clock, no time passes in a busy loop, so only the garbage collector can make it yield to other
+// goroutines. That must happen, because gRPC retries a call on a closed connection in such a loop until another
+// goroutine replaces the connection.
 func TestBusyLoopThatAllocatesDoesNotStarveOtherGoroutines(t *testing.T) {
 	// Start the collector's workers, which would yield once.
 	runtime.GC()

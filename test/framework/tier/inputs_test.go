@@ -14,6 +14,8 @@ func (*outcome) Helper()        {}
 func (o *outcome) Skip(...any)  { *o = "skipped" }
 func (o *outcome) Fatal(...any) { *o = "failed" }
 
+// tier.Missing skips a test that lacks an external input, such as a tool. With ICHOR_REQUIRE_INPUTS set, it fails the
+// test instead, so that no test is skipped unnoticed. outcome is a fake test that records which happened.
 func TestMissingInputFailsWhereInputsAreRequired(t *testing.T) {
 	for required, want := range map[string]outcome{"": "skipped", "true": "failed"} {
 		t.Run(required, func(t *testing.T) {

@@ -19,6 +19,9 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
+// checkTemplate creates a template of each kind and tries to change it. The format places a TalosConfig spec in that
+// kind's spec.
+//
 // contract: a template is immutable, except in the topology controller's dry runs.
 func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	for kind, format := range map[string]string{
@@ -71,6 +74,9 @@ func checkTemplate(t *testing.T, kind, format string) {
 	g.Expect(spec).To(Equal(object(kind, "", fmt.Sprintf(format, "{configContract: v1.13}")).Object["spec"]), "nothing has been set by default or by a dry run")
 }
 
+// want is the error for a TalosConfig that has been rendered for a Machine, or empty if the change is accepted. Before
+// rendering, or for a MachinePool, only an unknown contract is rejected.
+//
 // contract: mutable fields of a TalosConfig can change while its machine runs; changes that a running machine cannot
 // apply are rejected.
 func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
@@ -80,18 +86,18 @@ func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 	pool := metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "MachinePool", Name: "m", UID: "1", Controller: new(true)}
 
 	tests := map[string]struct{ patch, want string }{
-		"patches":          {"{spec: {patchRefs: [{name: gpu}]}}", ""},
-		"installer image":  {"{spec: {install: {image: 'registry.example.com/installer:v1'}}}", ""},
-		"kernel arguments": {"{spec: {install: {extraKernelArgs: [a]}}}", ""},
-		"platform":         {"{spec: {platform: Metal}}", ""},
-		"disk":             {"{spec: {install: {disk: /dev/sdb}}}", ""},
-		"no install":       {"{spec: {install: null}}", "spec.install: Forbidden"},
-		"wipe":             {"{spec: {install: {wipe: true}}}", ""},
-		"hostname":         {"{spec: {hostname: {source: Automatic}}}", "spec.hostname.source: Forbidden: the machine's Node cannot be renamed"},
-		"contract":         {"{spec: {configContract: v1.14}}", "spec.configContract: Forbidden: the machine's config contract is pinned to v1.13"},
-		"contract unset":   {"{spec: {configContract: null}}", ""},
-		"unknown contract": {"{spec: {configContract: v1.99}}", "not known to this release"},
-		"labels":           {"{metadata: {labels: {a: b}}}", ""},
+		"patches":          {patch: "{spec: {patchRefs: [{name: gpu}]}}"},
+		"installer image":  {patch: "{spec: {install: {image: 'registry.example.com/installer:v1'}}}"},
+		"kernel arguments": {patch: "{spec: {install: {extraKernelArgs: [a]}}}"},
+		"platform":         {patch: "{spec: {platform: Metal}}"},
+		"disk":             {patch: "{spec: {install: {disk: /dev/sdb}}}"},
+		"no install":       {patch: "{spec: {install: null}}", want: "spec.install: Forbidden"},
+		"wipe":             {patch: "{spec: {install: {wipe: true}}}"},
+		"hostname":         {patch: "{spec: {hostname: {source: Automatic}}}", want: "spec.hostname.source: Forbidden: the machine's Node cannot be renamed"},
+		"contract":         {patch: "{spec: {configContract: v1.14}}", want: "spec.configContract: Forbidden: the machine's config contract is pinned to v1.13"},
+		"contract unset":   {patch: "{spec: {configContract: null}}"},
+		"unknown contract": {patch: "{spec: {configContract: v1.99}}", want: "not known to this release"},
+		"labels":           {patch: "{metadata: {labels: {a: b}}}"},
 	}
 
 	for _, owner := range []metav1.OwnerReference{machine, pool} {
@@ -151,6 +157,7 @@ func TestValidationErrorsInAStoredObjectDoNotBlockUpdates(t *testing.T) {
 
 	update := updater[bootstrapv1.TalosConfigPatch](t, stored)
 
+	// The first and last documents are invalid. Updates that leave them alone or remove one are accepted.
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Labels = map[string]string{"a": "b"} })).To(Succeed(), "metadata")
 
 	status := mergePatch("{status: {observedGeneration: 1}}")
@@ -160,11 +167,13 @@ func TestValidationErrorsInAStoredObjectDoNotBlockUpdates(t *testing.T) {
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.Documents[1].SysctlConfig.Params["a.b"] = "2" })).To(Succeed(), "another document")
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.Documents = p.Spec.Documents[1:] })).To(Succeed(), "a fault less, the other one elsewhere")
 
+	// An edit of the invalid label is rejected, and so is a new error.
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.Documents[1].KubeNodeConfig.Labels["my label"] = "y" })).
 		To(MatchError(ContainSubstring("spec.documents[1].kubeNodeConfig.labels[my label]")), "the document at fault")
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.Documents[0].SysctlConfig.Params["a\nb"] = "1" })).
 		To(MatchError(ContainSubstring("spec.documents[0].sysctlConfig.params")), "a new fault beside the old")
 
+	// During the deletion, any update is accepted, so that the finalizer can be removed.
 	g.Expect(admin.Delete(t.Context(), stored)).To(Succeed())
 	g.Expect(update(func(p *bootstrapv1.TalosConfigPatch) {
 		g.Expect(p.DeletionTimestamp.IsZero()).To(BeFalse())

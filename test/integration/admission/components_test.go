@@ -211,6 +211,8 @@ func templateErrors(path string, schema apiextensionsv1.JSONSchemaProps) []strin
 	return found
 }
 
+// The control-plane manager clones infrastructure machines from their templates. Its shipped role must allow that for
+// cloudscale and Xen Orchestra too, although Ichor has no cluster template for those providers.
 func TestBuiltInRoleCoversProvidersWithoutATemplate(t *testing.T) {
 	var rules []rbacv1.PolicyRule
 

@@ -47,53 +47,53 @@ func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
 		// kind defaults to TalosControlPlane.
 		kind, spec, want string
 	}{
-		"minimal spec": {"", controlPlane(""), ""},
-		"Kubernetes that no Talos runs": {"", "{version: v1.99.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version " +
+		"minimal spec": {spec: controlPlane("")},
+		"Kubernetes that no Talos runs": {spec: "{version: v1.99.0, " + machines("") + "}", want: "spec.version: Invalid value: kubernetes version " +
 			"v1.99.0: not supported by any Talos version that the machines may run: Talos v1.12 to v1.15 run Kubernetes 1."},
-		"Kubernetes that is too old":               {"", "{version: v1.20.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version v1.20.0: not supported by any Talos"},
-		"Kubernetes of another distribution":       {"", "{version: v1.36.1+k3s1, " + machines("") + "}", "spec.version: Invalid value: kubernetes version \"v1.36.1+k3s1\": must not have build metadata"},
-		"Kubernetes too old for the contract":      {"", "{version: v1.30.0, talosConfigSpec: {configContract: v1.14}, " + machines("") + "}", "and no older Talos reads config contract v1.14"},
-		"a machine for a template":                 {"", reference("infrastructure.cluster.x-k8s.io", "SimMachine"), "spec.machineTemplate.spec.infrastructureRef.kind: Invalid value: must be a machine template kind ending in Template, such as Metal3MachineTemplate"},
-		"a bootstrap config for a template":        {"", reference("bootstrap.ichor.maesh.dev", "TalosConfigTemplate"), "spec.machineTemplate.spec.infrastructureRef.apiGroup: Invalid value: must be the group of an infrastructure provider"},
-		"invalid label":                            {"", strings.Replace(controlPlane(""), "machineTemplate: {", "machineTemplate: {metadata: {labels: {'a b': c}}, ", 1), "spec.machineTemplate.metadata.labels"},
-		"taint of Cluster API":                     {"", "{version: v1.36.1, " + machines(", taints: [{key: node.cluster.x-k8s.io/uninitialized, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is managed by Cluster API"},
-		"taint of Kubernetes":                      {"", "{version: v1.36.1, " + machines(", taints: [{key: node.kubernetes.io/not-ready, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is managed by Kubernetes"},
-		"taint that is no longer used":             {"", "{version: v1.36.1, " + machines(", taints: [{key: node-role.kubernetes.io/master, effect: NoSchedule, propagation: Always}]") + "}", "spec.machineTemplate.spec.taints[0].key: Invalid value: is no longer used"},
-		"taint":                                    {"", "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}", ""},
-		"unknown contract":                         {"", controlPlane(", talosConfigSpec: {configContract: v1.99}"), "spec.talosConfigSpec.configContract: Invalid value: config contract \"v1.99\": not known to this release"},
-		"disk expression":                          {"", controlPlane(", talosConfigSpec: {install: {diskSelector: 'disk.sise > 1u'}}"), "spec.talosConfigSpec.install.diskSelector: Invalid value: invalid disk selector"},
-		"invalid patch name":                       {"", controlPlane(", talosConfigSpec: {patchRefs: [{name: My_Patch}]}"), "spec.talosConfigSpec.patchRefs[My_Patch].name"},
-		"a window":                                 {"", window("0 2 * * 6", ", timeZone: Europe/Berlin"), ""},
-		"a window at the 25th hour":                {"", window("0 25 * * 6", ""), "spec.nodeOperations.windows[night].cron: Invalid value: end of range (25) above maximum (23): 25: must be minute, hour"},
-		"a window with an invalid schedule":        {"", window("at two in the morning", ""), "spec.nodeOperations.windows[night].cron: Invalid value: "},
-		"a window with a time zone in it":          {"", window("TZ=UTC 2 * * 6", ""), "spec.nodeOperations.windows[night].cron: Invalid value: must be five fields and no time zone: set timeZone"},
-		"a window in an unknown time zone":         {"", window("0 2 * * 6", ", timeZone: Mars/Olympus"), "spec.nodeOperations.windows[night].timeZone: Invalid value: must be a name of the time zone database"},
-		"a window in the manager's time zone":      {"", window("0 2 * * 6", ", timeZone: Local"), "spec.nodeOperations.windows[night].timeZone"},
-		"a gate":                                   {"", gate("{apiVersion: apps/v1, kind: Deployment, namespace: a, name: b}", "object.status.readyReplicas == 3"), ""},
-		"a gate with an invalid expression":        {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "object.data.done =="), "spec.nodeOperations.gates[g].expression: Invalid value: not a valid boolean expression over the object"},
-		"a gate over an undeclared variable":       {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "self.data.done == \"yes\""), "undeclared reference to 'self'"},
-		"a gate that is a number":                  {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "1 + 1"), "spec.nodeOperations.gates[g].expression"},
-		"a gate with an invalid version":           {"", gate("{apiVersion: a/b/c, kind: ConfigMap, namespace: a, name: b}", "true"), "spec.nodeOperations.gates[g].object.apiVersion: Invalid value: must be a version"},
-		"a gate with an invalid name":              {"", gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: My_Map}", "true"), "spec.nodeOperations.gates[g].object.name: Invalid value: not a valid ConfigMap name"},
-		"a hook with an invalid name":              {"", operations("hooks: {beforeDrain: {namespace: a, name: My_Job}}"), "spec.nodeOperations.hooks.beforeDrain.name: Invalid value: not a valid CronJob name"},
-		"hooks without a CronJob":                  {"", operations("hooks: {timeoutSeconds: 60}"), "set beforeDrain, afterReboot or both"},
-		"an operator that does not exist":          {"", operations("pools: [{name: gpu, machineSelector: {matchExpressions: [{key: a, operator: Is}]}}]"), "spec.nodeOperations.pools[gpu].machineSelector.matchExpressions[0].operator"},
-		"a pool with an invalid window":            {"", operations("pools: [{name: gpu, machineSelector: {}, windows: [{name: night, cron: '0 25 * * 6', durationMinutes: 60}]}]"), "spec.nodeOperations.pools[gpu].windows[night].cron"},
-		"a pool's drain skips all pods":            {"", operations("pools: [{name: gpu, machineSelector: {}, drain: {skipSelectors: [{}]}}]"), "spec.nodeOperations.pools[gpu].drain.skipSelectors[0]"},
-		"names":                                    {"", controlPlane(", machineNaming: {template: '{{ .cluster.name }}-cp-{{ .random }}'}"), ""},
-		"invalid name template":                    {"", controlPlane(", machineNaming: {template: '{{ .cluster.name }}-{{ .random }}-{{ if }}'}"), "spec.machineNaming.template: Invalid value: "},
-		"name template with an unknown variable":   {"", controlPlane(", machineNaming: {template: '{{ .machine.name }}-{{ .random }}'}"), "spec.machineNaming.template: Invalid value: "},
-		"name template that yields invalid names":  {"", controlPlane(", machineNaming: {template: 'My_{{ .random }}'}"), "spec.machineNaming.template: Invalid value: "},
-		"drain skips all pods":                     {"", operations("drain: {skipSelectors: [{}]}"), "spec.nodeOperations.drain.skipSelectors[0]: Invalid value: selects every pod"},
-		"drain skips some pods":                    {"", operations("drain: {skipSelectors: [{matchLabels: {app: a}}]}"), ""},
-		"invalid Secret name":                      {"", operations("etcdSnapshot: {mode: BeforeUpgrade, s3: {endpoint: 'https://s3.example.com', bucket: bkt, credentialsSecretRef: {name: My_Secret}}}"), "spec.nodeOperations.etcdSnapshot.s3.credentialsSecretRef.name: Invalid value: not a valid Secret name"},
-		"a template":                               {template, "{template: {spec: {talosConfigSpec: {hostname: {source: MachineName}}}}}", ""},
-		"a template with an invalid label":         {template, "{template: {metadata: {labels: {'a b': c}}}}", "spec.template.metadata.labels"},
-		"a template with an invalid machine label": {template, "{template: {spec: {machineTemplate: {metadata: {labels: {'a b': c}}}}}}", "spec.template.spec.machineTemplate.metadata.labels"},
-		"a template with an unknown contract":      {template, "{template: {spec: {talosConfigSpec: {configContract: v1.99}}}}", "spec.template.spec.talosConfigSpec.configContract"},
-		"a template with an invalid window":        {template, "{template: {spec: {nodeOperations: {windows: [{name: night, cron: '0 2 * * 9', durationMinutes: 1}]}}}}", "spec.template.spec.nodeOperations.windows[night].cron"},
-		"a template that yields invalid names":     {template, "{template: {spec: {machineNaming: {template: 'My_{{ .random }}'}}}}", "spec.template.spec.machineNaming.template: Invalid value: "},
-		"a template with a reserved taint":         {template, "{template: {spec: {machineTemplate: {spec: {taints: [{key: node.kubernetes.io/x, effect: NoSchedule, propagation: Always}]}}}}}", "spec.template.spec.machineTemplate.spec.taints[0].key"},
+		"Kubernetes that is too old":               {spec: "{version: v1.20.0, " + machines("") + "}", want: "spec.version: Invalid value: kubernetes version v1.20.0: not supported by any Talos"},
+		"Kubernetes of another distribution":       {spec: "{version: v1.36.1+k3s1, " + machines("") + "}", want: "spec.version: Invalid value: kubernetes version \"v1.36.1+k3s1\": must not have build metadata"},
+		"Kubernetes too old for the contract":      {spec: "{version: v1.30.0, talosConfigSpec: {configContract: v1.14}, " + machines("") + "}", want: "and no older Talos reads config contract v1.14"},
+		"a machine for a template":                 {spec: reference("infrastructure.cluster.x-k8s.io", "SimMachine"), want: "spec.machineTemplate.spec.infrastructureRef.kind: Invalid value: must be a machine template kind ending in Template, such as Metal3MachineTemplate"},
+		"a bootstrap config for a template":        {spec: reference("bootstrap.ichor.maesh.dev", "TalosConfigTemplate"), want: "spec.machineTemplate.spec.infrastructureRef.apiGroup: Invalid value: must be the group of an infrastructure provider"},
+		"invalid label":                            {spec: strings.Replace(controlPlane(""), "machineTemplate: {", "machineTemplate: {metadata: {labels: {'a b': c}}, ", 1), want: "spec.machineTemplate.metadata.labels"},
+		"taint of Cluster API":                     {spec: "{version: v1.36.1, " + machines(", taints: [{key: node.cluster.x-k8s.io/uninitialized, effect: NoSchedule, propagation: Always}]") + "}", want: "spec.machineTemplate.spec.taints[0].key: Invalid value: is managed by Cluster API"},
+		"taint of Kubernetes":                      {spec: "{version: v1.36.1, " + machines(", taints: [{key: node.kubernetes.io/not-ready, effect: NoSchedule, propagation: Always}]") + "}", want: "spec.machineTemplate.spec.taints[0].key: Invalid value: is managed by Kubernetes"},
+		"taint that is no longer used":             {spec: "{version: v1.36.1, " + machines(", taints: [{key: node-role.kubernetes.io/master, effect: NoSchedule, propagation: Always}]") + "}", want: "spec.machineTemplate.spec.taints[0].key: Invalid value: is no longer used"},
+		"taint":                                    {spec: "{version: v1.36.1, " + machines(", taints: [{key: example.com/a, effect: NoSchedule, propagation: Always}]") + "}"},
+		"unknown contract":                         {spec: controlPlane(", talosConfigSpec: {configContract: v1.99}"), want: "spec.talosConfigSpec.configContract: Invalid value: config contract \"v1.99\": not known to this release"},
+		"disk expression":                          {spec: controlPlane(", talosConfigSpec: {install: {diskSelector: 'disk.sise > 1u'}}"), want: "spec.talosConfigSpec.install.diskSelector: Invalid value: invalid disk selector"},
+		"invalid patch name":                       {spec: controlPlane(", talosConfigSpec: {patchRefs: [{name: My_Patch}]}"), want: "spec.talosConfigSpec.patchRefs[My_Patch].name"},
+		"a window":                                 {spec: window("0 2 * * 6", ", timeZone: Europe/Berlin")},
+		"a window at the 25th hour":                {spec: window("0 25 * * 6", ""), want: "spec.nodeOperations.windows[night].cron: Invalid value: end of range (25) above maximum (23): 25: must be minute, hour"},
+		"a window with an invalid schedule":        {spec: window("at two in the morning", ""), want: "spec.nodeOperations.windows[night].cron: Invalid value: "},
+		"a window with a time zone in it":          {spec: window("TZ=UTC 2 * * 6", ""), want: "spec.nodeOperations.windows[night].cron: Invalid value: must be five fields and no time zone: set timeZone"},
+		"a window in an unknown time zone":         {spec: window("0 2 * * 6", ", timeZone: Mars/Olympus"), want: "spec.nodeOperations.windows[night].timeZone: Invalid value: must be a name of the time zone database"},
+		"a window in the manager's time zone":      {spec: window("0 2 * * 6", ", timeZone: Local"), want: "spec.nodeOperations.windows[night].timeZone"},
+		"a gate":                                   {spec: gate("{apiVersion: apps/v1, kind: Deployment, namespace: a, name: b}", "object.status.readyReplicas == 3")},
+		"a gate with an invalid expression":        {spec: gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "object.data.done =="), want: "spec.nodeOperations.gates[g].expression: Invalid value: not a valid boolean expression over the object"},
+		"a gate over an undeclared variable":       {spec: gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "self.data.done == \"yes\""), want: "undeclared reference to 'self'"},
+		"a gate that is a number":                  {spec: gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: b}", "1 + 1"), want: "spec.nodeOperations.gates[g].expression"},
+		"a gate with an invalid version":           {spec: gate("{apiVersion: a/b/c, kind: ConfigMap, namespace: a, name: b}", "true"), want: "spec.nodeOperations.gates[g].object.apiVersion: Invalid value: must be a version"},
+		"a gate with an invalid name":              {spec: gate("{apiVersion: v1, kind: ConfigMap, namespace: a, name: My_Map}", "true"), want: "spec.nodeOperations.gates[g].object.name: Invalid value: not a valid ConfigMap name"},
+		"a hook with an invalid name":              {spec: operations("hooks: {beforeDrain: {namespace: a, name: My_Job}}"), want: "spec.nodeOperations.hooks.beforeDrain.name: Invalid value: not a valid CronJob name"},
+		"hooks without a CronJob":                  {spec: operations("hooks: {timeoutSeconds: 60}"), want: "set beforeDrain, afterReboot or both"},
+		"an operator that does not exist":          {spec: operations("pools: [{name: gpu, machineSelector: {matchExpressions: [{key: a, operator: Is}]}}]"), want: "spec.nodeOperations.pools[gpu].machineSelector.matchExpressions[0].operator"},
+		"a pool with an invalid window":            {spec: operations("pools: [{name: gpu, machineSelector: {}, windows: [{name: night, cron: '0 25 * * 6', durationMinutes: 60}]}]"), want: "spec.nodeOperations.pools[gpu].windows[night].cron"},
+		"a pool's drain skips all pods":            {spec: operations("pools: [{name: gpu, machineSelector: {}, drain: {skipSelectors: [{}]}}]"), want: "spec.nodeOperations.pools[gpu].drain.skipSelectors[0]"},
+		"names":                                    {spec: controlPlane(", machineNaming: {template: '{{ .cluster.name }}-cp-{{ .random }}'}")},
+		"invalid name template":                    {spec: controlPlane(", machineNaming: {template: '{{ .cluster.name }}-{{ .random }}-{{ if }}'}"), want: "spec.machineNaming.template: Invalid value: "},
+		"name template with an unknown variable":   {spec: controlPlane(", machineNaming: {template: '{{ .machine.name }}-{{ .random }}'}"), want: "spec.machineNaming.template: Invalid value: "},
+		"name template that yields invalid names":  {spec: controlPlane(", machineNaming: {template: 'My_{{ .random }}'}"), want: "spec.machineNaming.template: Invalid value: "},
+		"drain skips all pods":                     {spec: operations("drain: {skipSelectors: [{}]}"), want: "spec.nodeOperations.drain.skipSelectors[0]: Invalid value: selects every pod"},
+		"drain skips some pods":                    {spec: operations("drain: {skipSelectors: [{matchLabels: {app: a}}]}")},
+		"invalid Secret name":                      {spec: operations("etcdSnapshot: {mode: BeforeUpgrade, s3: {endpoint: 'https://s3.example.com', bucket: bkt, credentialsSecretRef: {name: My_Secret}}}"), want: "spec.nodeOperations.etcdSnapshot.s3.credentialsSecretRef.name: Invalid value: not a valid Secret name"},
+		"a template":                               {kind: template, spec: "{template: {spec: {talosConfigSpec: {hostname: {source: MachineName}}}}}"},
+		"a template with an invalid label":         {kind: template, spec: "{template: {metadata: {labels: {'a b': c}}}}", want: "spec.template.metadata.labels"},
+		"a template with an invalid machine label": {kind: template, spec: "{template: {spec: {machineTemplate: {metadata: {labels: {'a b': c}}}}}}", want: "spec.template.spec.machineTemplate.metadata.labels"},
+		"a template with an unknown contract":      {kind: template, spec: "{template: {spec: {talosConfigSpec: {configContract: v1.99}}}}", want: "spec.template.spec.talosConfigSpec.configContract"},
+		"a template with an invalid window":        {kind: template, spec: "{template: {spec: {nodeOperations: {windows: [{name: night, cron: '0 2 * * 9', durationMinutes: 1}]}}}}", want: "spec.template.spec.nodeOperations.windows[night].cron"},
+		"a template that yields invalid names":     {kind: template, spec: "{template: {spec: {machineNaming: {template: 'My_{{ .random }}'}}}}", want: "spec.template.spec.machineNaming.template: Invalid value: "},
+		"a template with a reserved taint":         {kind: template, spec: "{template: {spec: {machineTemplate: {spec: {taints: [{key: node.kubernetes.io/x, effect: NoSchedule, propagation: Always}]}}}}}", want: "spec.template.spec.machineTemplate.spec.taints[0].key"},
 	}
 
 	for name, test := range tests {
@@ -118,7 +118,9 @@ func TestControlPlaneSettingsThatMayHaveNoEffectCauseWarnings(t *testing.T) {
 	}
 }
 
-// The webhook compares a new Kubernetes version with the versions that the machines run, and rejects a downgrade.
+// The webhook compares a new Kubernetes version with those that the machines run, and rejects a skipped or older minor.
+// Each case changes spec.version of a control plane with the given status. mark is the annotation that records the etcd
+// bootstrap, which survives a move while the status does not. want is empty if the change is accepted.
 //
 // contract: the version goes up one minor at a time.
 func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {
@@ -130,22 +132,22 @@ func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {
 	)
 
 	tests := map[string]struct{ from, status, mark, to, want string }{
-		"the next minor":   {"v1.35.3", single, "", "v1.36.1", ""},
-		"a newer patch":    {"v1.35.3", single, "", "v1.35.4", ""},
-		"a minor left out": {"v1.34.2", "{versions: [{version: v1.34.2, replicas: 3}]}", "", "v1.36.1", "spec.version: Forbidden: machines run Kubernetes v1.34.2, and upgrades cannot skip a minor version: set a v1.35 version first"},
-		"an older minor":   {"v1.35.3", single, "", "v1.34.2", "spec.version: Forbidden: all machines run Kubernetes v1.35.3 or newer, and minor downgrades are not supported"},
-		"the next minor before the previous upgrade is done": {"v1.35.3", both, "", "v1.36.1", "machines run Kubernetes v1.34.2"},
-		"revert before the last machine is upgraded":         {"v1.35.3", both, "", "v1.34.2", ""},
-		"revert below the oldest machine":                    {"v1.35.3", both, "", "v1.33.1", "all machines run Kubernetes v1.34.2 or newer"},
-		"revert a version that never came up":                {"v1.35.3", never, "", "v1.34.2", ""},
-		"revert when etcd was never bootstrapped":            {"v1.35.3", never, `{"machine":"cp-1"}`, "v1.34.2", ""},
-		"revert with an unreadable record":                   {"v1.35.3", never, "{}", "v1.34.2", "all machines run Kubernetes v1.35.3 or newer"},
-		"revert before any machine is upgraded":              {"v1.36.1", single, "", "v1.35.3", ""},
-		"any version before there are machines":              {"v1.36.1", "", "", "v1.33.0", ""},
-		"an older minor after a move":                        {"v1.36.1", "", `{"machine":"cp-1","done":true}`, "v1.35.3", "all machines run Kubernetes v1.36.1 or newer"},
-		"the next minor after a move":                        {"v1.35.3", "", `{"machine":"cp-1","done":true}`, "v1.36.1", ""},
-		"skip a minor before any machine has reported":       {"v1.34.2", "{replicas: 1}", "", "v1.36.1", "machines run Kubernetes v1.34.2"},
-		"version that no Talos supports":                     {"v1.35.3", single, "", "v1.99.0", "not supported by any Talos"},
+		"the next minor":   {from: "v1.35.3", status: single, to: "v1.36.1"},
+		"a newer patch":    {from: "v1.35.3", status: single, to: "v1.35.4"},
+		"a minor left out": {from: "v1.34.2", status: "{versions: [{version: v1.34.2, replicas: 3}]}", to: "v1.36.1", want: "spec.version: Forbidden: machines run Kubernetes v1.34.2, and upgrades cannot skip a minor version: set a v1.35 version first"},
+		"an older minor":   {from: "v1.35.3", status: single, to: "v1.34.2", want: "spec.version: Forbidden: all machines run Kubernetes v1.35.3 or newer, and minor downgrades are not supported"},
+		"the next minor before the previous upgrade is done": {from: "v1.35.3", status: both, to: "v1.36.1", want: "machines run Kubernetes v1.34.2"},
+		"revert before the last machine is upgraded":         {from: "v1.35.3", status: both, to: "v1.34.2"},
+		"revert below the oldest machine":                    {from: "v1.35.3", status: both, to: "v1.33.1", want: "all machines run Kubernetes v1.34.2 or newer"},
+		"revert a version that never came up":                {from: "v1.35.3", status: never, to: "v1.34.2"},
+		"revert when etcd was never bootstrapped":            {from: "v1.35.3", status: never, mark: `{"machine":"cp-1"}`, to: "v1.34.2"},
+		"revert with an unreadable record":                   {from: "v1.35.3", status: never, mark: "{}", to: "v1.34.2", want: "all machines run Kubernetes v1.35.3 or newer"},
+		"revert before any machine is upgraded":              {from: "v1.36.1", status: single, to: "v1.35.3"},
+		"any version before there are machines":              {from: "v1.36.1", to: "v1.33.0"},
+		"an older minor after a move":                        {from: "v1.36.1", mark: `{"machine":"cp-1","done":true}`, to: "v1.35.3", want: "all machines run Kubernetes v1.36.1 or newer"},
+		"the next minor after a move":                        {from: "v1.35.3", mark: `{"machine":"cp-1","done":true}`, to: "v1.36.1"},
+		"skip a minor before any machine has reported":       {from: "v1.34.2", status: "{replicas: 1}", to: "v1.36.1", want: "machines run Kubernetes v1.34.2"},
+		"version that no Talos supports":                     {from: "v1.35.3", status: single, to: "v1.99.0", want: "not supported by any Talos"},
 	}
 
 	for name, test := range tests {
@@ -154,6 +156,7 @@ func TestKubernetesVersionCannotSkipOrDowngradeARunningMinor(t *testing.T) {
 		})
 	}
 
+	// A downgrade that is allowed still causes a warning.
 	for name, test := range map[string]struct{ status, to string }{
 		"an older patch": {single, "v1.35.1"}, "an older minor that machines still run": {both, "v1.34.3"},
 	} {

@@ -61,15 +61,15 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 		kind, before, after string
 		patched, warned     bool
 	}{
-		"cluster-goes-on":       {"TalosClusterConfig", "{clusterName: cluster-goes-on, talos: {version: v1.13.4}}", "{clusterName: cluster-goes-on, talos: {version: v1.14.1}}", true, true},
-		"cluster-begins-there":  {"TalosClusterConfig", "", "{clusterName: cluster-begins-there, talos: {version: v1.14.1}}", true, true},
-		"cluster-pool-goes-on":  {"TalosClusterConfig", "{clusterName: cluster-pool-goes-on, talos: {version: v1.13.4}}", "{clusterName: cluster-pool-goes-on, talos: {version: v1.13.4, configContract: v1.13, pools: [{name: canary, version: v1.14.1, machineSelector: {}}]}}", true, true},
-		"cluster-stays":         {"TalosClusterConfig", "{clusterName: cluster-stays, talos: {version: v1.13.4}}", "{clusterName: cluster-stays, talos: {version: v1.13.5}}", true, false},
-		"cluster-without-flags": {"TalosClusterConfig", "", "{clusterName: cluster-without-flags, talos: {version: v1.14.1}}", false, false},
-		"plane-goes-on":         {"TalosControlPlane", controlPlane(", talosConfigSpec: {configContract: v1.13}"), controlPlane(", talosConfigSpec: {configContract: v1.14}"), true, true},
-		"plane-begins-there":    {"TalosControlPlane", "", controlPlane(", talosConfigSpec: {configContract: v1.14}"), true, true},
-		"plane-stays":           {"TalosControlPlane", controlPlane(", talosConfigSpec: {configContract: v1.13}"), controlPlane(", talosConfigSpec: {configContract: v1.13, platform: Cloud}"), true, false},
-		"plane-without-flags":   {"TalosControlPlane", "", controlPlane(", talosConfigSpec: {configContract: v1.14}"), false, false},
+		"cluster-goes-on":       {kind: "TalosClusterConfig", before: "{clusterName: cluster-goes-on, talos: {version: v1.13.4}}", after: "{clusterName: cluster-goes-on, talos: {version: v1.14.1}}", patched: true, warned: true},
+		"cluster-begins-there":  {kind: "TalosClusterConfig", after: "{clusterName: cluster-begins-there, talos: {version: v1.14.1}}", patched: true, warned: true},
+		"cluster-pool-goes-on":  {kind: "TalosClusterConfig", before: "{clusterName: cluster-pool-goes-on, talos: {version: v1.13.4}}", after: "{clusterName: cluster-pool-goes-on, talos: {version: v1.13.4, configContract: v1.13, pools: [{name: canary, version: v1.14.1, machineSelector: {}}]}}", patched: true, warned: true},
+		"cluster-stays":         {kind: "TalosClusterConfig", before: "{clusterName: cluster-stays, talos: {version: v1.13.4}}", after: "{clusterName: cluster-stays, talos: {version: v1.13.5}}", patched: true, warned: false},
+		"cluster-without-flags": {kind: "TalosClusterConfig", after: "{clusterName: cluster-without-flags, talos: {version: v1.14.1}}", patched: false, warned: false},
+		"plane-goes-on":         {kind: "TalosControlPlane", before: controlPlane(", talosConfigSpec: {configContract: v1.13}"), after: controlPlane(", talosConfigSpec: {configContract: v1.14}"), patched: true, warned: true},
+		"plane-begins-there":    {kind: "TalosControlPlane", after: controlPlane(", talosConfigSpec: {configContract: v1.14}"), patched: true, warned: true},
+		"plane-stays":           {kind: "TalosControlPlane", before: controlPlane(", talosConfigSpec: {configContract: v1.13}"), after: controlPlane(", talosConfigSpec: {configContract: v1.13, platform: Cloud}"), patched: true, warned: false},
+		"plane-without-flags":   {kind: "TalosControlPlane", after: controlPlane(", talosConfigSpec: {configContract: v1.14}"), patched: false, warned: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

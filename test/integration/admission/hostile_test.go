@@ -104,6 +104,8 @@ func answered(g *WithT, err error) {
 	g.Expect(len(err.Error())).To(BeNumerically("<", 100_000))
 }
 
+// Twelve patches that are expensive to validate arrive at once. Each must get a response, whether it is accepted or
+// rejected, and the webhook must then still accept an ordinary patch.
 func TestWebhookSurvivesConcurrentHostilePatches(t *testing.T) {
 	g := NewWithT(t)
 

@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// The CRD has no room to describe the other fields. The CLI and the web view do.
+// kubectl explain must describe each kind of document in a patch, and say why a forbidden field is rejected. The CRD's
+// size limit leaves no room to describe the other fields, which the CLI and the web view do instead.
 func TestKubectlExplainDescribesKindsAndRejectedFields(t *testing.T) {
 	t.Parallel()
 

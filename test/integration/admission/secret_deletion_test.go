@@ -14,6 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
+// RBAC cannot restrict the manager to certain Secrets, so a shipped admission policy does. The manager may delete only
+// a Secret that a TalosConfig controls or a TalosHost owns, and its only allowed change is to add a host as an owner of
+// a secrets bundle. That must hold in any namespace that clusterctl installs it into.
 func TestInfrastructureManagerCanDeleteOnlyBootstrapDataAndTheCredentialsOfItsHosts(t *testing.T) {
 	g := NewWithT(t)
 	manager := installation.Infrastructure
@@ -81,6 +84,7 @@ func TestInfrastructureManagerCanDeleteOnlyBootstrapDataAndTheCredentialsOfItsHo
 		g.Expect(c.Delete(t.Context(), ofHost)).To(Succeed())
 		g.Expect(patch(c, bundle, addHost)).To(Succeed())
 
+		// No other Secret may get a host as its owner, which would make it deletable.
 		for _, secret := range others[:len(others)-1] {
 			g.Expect(patch(c, secret, addHost)).To(MatchError(ContainSubstring("may change only")), secret.Name)
 		}
@@ -93,5 +97,6 @@ func TestInfrastructureManagerCanDeleteOnlyBootstrapDataAndTheCredentialsOfItsHo
 		}
 	}
 
+	// The policy does not restrict other users.
 	g.Expect(admin.Delete(t.Context(), others[0])).To(Succeed())
 }

@@ -32,9 +32,11 @@ func TestUnsupportedWorkerTaintIsRejectedUnlessAlreadyStored(t *testing.T) {
 	})
 
 	rejected := MatchError(ContainSubstring("[rule: worker-taint]"))
+	// The stored taint cannot get another value, but the patch's other fields can change.
 	g.Eventually(update, time.Minute, 100*time.Millisecond).WithArguments(spec("b", "")).Should(rejected)
 	g.Expect(update(spec("a", ", priority: 5"))).To(Succeed())
 
+	// A new patch with the same taint needs the annotation that overrides the rule.
 	fresh := object("TalosConfigPatch", "tainted-too", spec("a", ""))
 	g.Expect(admin.Create(t.Context(), fresh, client.DryRunAll)).To(rejected)
 

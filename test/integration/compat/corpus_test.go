@@ -54,8 +54,9 @@ var corpus = map[string]struct{ patch, since string }{
 	"kind":                     {modern + "VRFConfig\nname: vrf0\nlinks: [eth0]\ntable: 123", "v1.13"},
 }
 
-// Each patch is merged into a config for an older Talos minor. That minor's machinery must reject exactly the configs
-// that Ichor's tables of per-version fields reject.
+// corpus lists patches with the first Talos minor that supports each (since). Each is merged into a config for every
+// older minor. Both Ichor's tables of per-version fields and a validator built from that minor's machinery must accept
+// it from that minor on, and reject it before.
 func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 	t.Parallel()
 

@@ -55,7 +55,8 @@ func TestIchorsListOfEtcdFlagsMatchesTheEtcdBinary(t *testing.T) {
 	}
 }
 
-// Each etcd flag gets an invalid value, which the etcd binary must reject with its flag parser's message.
+// Each etcd flag gets the invalid value "%". Whenever the etcd binary's flag parser rejects it, Ichor's validation must
+// reject it too, or a patch could keep etcd from starting.
 func TestEtcdFlagValueChecksMatchTheBinary(t *testing.T) {
 	t.Parallel()
 
@@ -72,7 +73,8 @@ func TestEtcdFlagValueChecksMatchTheBinary(t *testing.T) {
 	}
 }
 
-// Ichor must reject the same request origins as etcd.
+// An invalid --cors value keeps etcd from starting, so Ichor must reject exactly the values that the binary does. The
+// first four values are valid, and the other seven are not.
 func TestIchorRejectsTheSameCORSOriginsAsTheEtcdBinary(t *testing.T) {
 	t.Parallel()
 

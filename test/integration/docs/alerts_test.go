@@ -14,7 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/tools/book"
 )
 
-// make verify-docs checks that the links of observability.md lead to a heading, and so covers the alerts' links too.
+// Each shipped alert's runbook_url must point to a heading in the manual, and docs/observability.md must link the alert
+// to the same heading. make verify-docs checks that the links of that page resolve, and so covers the alerts' links
+// too.
 func TestEveryAlertLinksToTheRemedyThatTheManualLists(t *testing.T) {
 	g := NewWithT(t)
 

@@ -12,7 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/records"
 )
 
-// A key that only users write must end when they replace the object without it. Ichor also writes those that are listed here.
+// When a user replaces an object, Ichor preserves the annotations that are its own records (IsRecord). An annotation
+// that only users write must not be preserved, or they could not remove it that way. Of the keys in
+// docs/annotations.md, only the listed ones, which Ichor also writes, may therefore be records.
 func TestDocumentedRequestsAreNotKeptInAReplacement(t *testing.T) {
 	var kept []string
 

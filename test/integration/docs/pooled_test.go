@@ -13,8 +13,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// The responses follow Mayastor's v0_api_spec.yaml and LINSTOR's PrometheusBuilder.java. An empty one stands for a
-// failed request.
+// The test runs the shell probes of docs/how-to/pooled-storage.md with a fake wget. Each must succeed only if the
+// response shows all replicas as healthy. The responses follow Mayastor's v0_api_spec.yaml and LINSTOR's
+// PrometheusBuilder.java, and an empty one stands for a failed request.
 func TestDocumentedProbesPassOnlyWhileAllReplicasAreHealthy(t *testing.T) {
 	mayastor := func(volume, replica string) string {
 		return `{"entries":[{"spec":{"status":"Created"},"state":{"status":"` + volume + `","replica_topology":{"r":{"state":"` + replica + `"}}}}]}`

@@ -162,8 +162,9 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 	return object
 }
 
-// Argo CD distinguishes healthy, progressing, degraded and suspended. Flux with the expressions distinguishes waiting
-// and failed. kstatus alone never reports failure.
+// Each case is an Ichor object in some state, with the verdicts that three GitOps tools must reach on it: Argo CD with
+// the shipped Lua checks, Flux with the shipped expressions, and plain kstatus. Argo CD distinguishes healthy,
+// progressing, degraded and suspended, and Flux waiting and failed. kstatus alone never reports failure.
 func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 	expressions := healthchecks.FluxExpressions(t)
 	for kind, expression := range expressions {

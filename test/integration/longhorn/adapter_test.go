@@ -40,6 +40,8 @@ const namespace = "storage"
 // realCRDs names the variable with the directory of Longhorn's CRDs.
 const realCRDs = "ICHOR_LONGHORN_CRDS"
 
+// testAdapter checks Ichor's reads and writes of Longhorn's objects against a real API server. Here that server has the
+// CRDs of the Longhorn simulator, which need no download.
 func TestAdapterWorksWithSimulatedCRDs(t *testing.T) {
 	if os.Getenv(realCRDs) != "" {
 		tier.OnlyLong(t) // TestAdapterWorksWithRealCRDs runs the same steps.
@@ -52,6 +54,8 @@ func TestAdapterWorksWithSimulatedCRDs(t *testing.T) {
 	testAdapter(t, crds)
 }
 
+// testAdapter checks Ichor's reads and writes of Longhorn's objects against a real API server. Here that server has
+// Longhorn's own CRDs, so a field that does not match their schema fails the test.
 func TestAdapterWorksWithRealCRDs(t *testing.T) {
 	t.Parallel()
 

@@ -10,7 +10,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// Half of the bootstrap manager's resident memory is its executable, which lists the names of its functions.
+// Half of the bootstrap manager's resident memory is its executable, so the linker must be able to drop unused code.
+// The test searches the binary for the names of an unused method and of the Talos client, neither of which may be
+// linked.
 func TestBootstrapManagerLinksNoUnusedCode(t *testing.T) {
 	t.Parallel()
 

@@ -21,9 +21,9 @@ func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 		// everywhere lists the roles that apply cluster-wide.
 		everywhere []string
 	}{
-		"bootstrap":      {installation.Bootstrap, []string{"system:auth-delegator"}},
-		"controlplane":   {installation.ControlPlane, []string{"system:auth-delegator", "ichor-controlplane-definitions-role"}},
-		"infrastructure": {installation.Infrastructure, []string{"system:auth-delegator"}},
+		"bootstrap":      {provider: installation.Bootstrap, everywhere: []string{"system:auth-delegator"}},
+		"controlplane":   {provider: installation.ControlPlane, everywhere: []string{"system:auth-delegator", "ichor-controlplane-definitions-role"}},
+		"infrastructure": {provider: installation.Infrastructure, everywhere: []string{"system:auth-delegator"}},
 	}
 
 	for name, test := range tests {

@@ -88,8 +88,9 @@ func (w *tenant) steady(objects ...client.Object) {
 	w.Consistently(versions, tier.Pick("3s", "5s"), "200ms").Should(Equal(versions()), "an object is written for each try")
 }
 
-// The manager reports the missing permission once on each waiting object, loses nothing, and resumes when it is
-// restored. Machines that have their config are unaffected.
+// Each of the "without" steps revokes some of the manager's RBAC permissions and restores them. The manager must report
+// the missing permission once on each waiting object, and then resume. Throughout, the secrets bundle and the already
+// rendered machine w-1 must stay unchanged.
 func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w := newTenant(t, "permissions").withRegistry()
 	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
@@ -253,7 +254,8 @@ func (w *tenant) ends() {
 	w.Expect(err).To(MatchError(ContainSubstring("timed out waiting for cache to be synced")))
 }
 
-// The leader logs why it exits, and the next manager takes over.
+// The test revokes the leader's permission to access leases. It must exit and log why, because it may no longer be the
+// only leader. Once the permission is restored, the next manager takes over and renders a waiting machine.
 func TestLeaderExitsWhenItCannotRenewItsLease(t *testing.T) {
 	w := newTenant(t, "leases").withRegistry()
 	first := start(t, "leases-first", managerUser, elect...)
@@ -263,18 +265,18 @@ func TestLeaderExitsWhenItCannotRenewItsLease(t *testing.T) {
 	key := client.ObjectKey{Namespace: systemNamespace, Name: "ichor-bootstrap-leader-election-role"}
 	w.Expect(admin.Get(t.Context(), key, role)).To(Succeed())
 
-	whole := role.DeepCopy()
+	original := role.DeepCopy()
 	role.Rules = slices.DeleteFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.Resources, "leases") })
-	w.Expect(role.Rules).NotTo(HaveLen(len(whole.Rules)))
+	w.Expect(role.Rules).NotTo(HaveLen(len(original.Rules)))
 	w.Expect(admin.Update(t.Context(), role)).To(Succeed())
 
-	give := func() {
+	restoreRole := func() {
 		ctx := context.WithoutCancel(t.Context())
 		w.Expect(admin.Get(ctx, key, role)).To(Succeed())
-		role.Rules = whole.Rules
+		role.Rules = original.Rules
 		w.Expect(admin.Update(ctx, role)).To(Succeed())
 	}
-	t.Cleanup(give)
+	t.Cleanup(restoreRole)
 
 	w.Eventually(first.Done()).WithTimeout(time.Minute).Should(BeClosed())
 
@@ -282,7 +284,7 @@ func TestLeaderExitsWhenItCannotRenewItsLease(t *testing.T) {
 	w.Expect(err).NotTo(HaveOccurred())
 	w.Expect(log).To(And(ContainSubstring("leader election lost"), ContainSubstring("cannot get resource")))
 	w.machine("w-1")
-	give()
+	restoreRole()
 
 	second := start(t, "leases-second", managerUser, elect...)
 	w.ready("w-1")

@@ -111,6 +111,7 @@ func TestConcurrentManagersCreateOneBundlePerClusterAndStopWriting(t *testing.T)
 		}
 
 		w.expectSecretsMatchBundle()
+		// The patch selects every machine, and no node runs it yet.
 		w.counts("tunnel", machines, 0)
 		w.patchReports("tunnel", "Ready", "True", "Ready")
 		w.patchReports("tunnel", "Movable", "True", "Movable")

@@ -65,7 +65,8 @@ func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w.reports("c", "SecretsBundleAvailable", "False", "Mismatch", ContainSubstring("c-talos"))
 }
 
-// Each TalosClusterConfig that targets the Cluster reports the conflict until only one remains.
+// Each TalosClusterConfig that targets the Cluster reports the conflict until only one remains. Resolving it must cost
+// a single status write. w.rests waits until the manager is idle, and returns a function that lists its later requests.
 func TestMultipleClusterConfigsForOneClusterAreAnError(t *testing.T) {
 	w := newClusterWithoutBundle(t)
 	w.reports("c", "Ready", "True", "Ready")

@@ -50,7 +50,8 @@ func (w *world) awaitEvent(reason string, texts ...string) {
 	}).Should(Succeed())
 }
 
-// A deleted cluster-wide Secret is restored even if no machine is waiting for it.
+// A deleted cluster-wide Secret is restored from the secrets bundle (ownSecrets[0]) even if no machine is waiting for
+// it. Its data must be the same, except for the talosconfig, which gets a new client certificate.
 func TestDeletedSecretsAreRestoredFromTheBundle(t *testing.T) {
 	w := running(t)
 
@@ -180,6 +181,8 @@ func (w *world) stays() {
 	w.Expect(w.stored("c-talosconfig").ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
+// If the cluster's talosconfig Secret already exists without data, Ichor writes a talosconfig into it. That has no
+// endpoints here, because the cluster has no control-plane Machine.
 func TestEmptyTalosconfigSecretIsFilled(t *testing.T) {
 	w := newWorld(t)
 	w.create(`{apiVersion: v1, kind: Secret, metadata: {name: c-talosconfig}}`)
@@ -220,8 +223,8 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(Equal([]string{"192.0.2.1"}))
 }
 
-// Other Talos providers in the same management cluster use the same Secret names as Ichor, so Ichor must not modify
-// their Secrets.
+// Other Talos providers in the same management cluster use the same Secret names as Ichor. Cluster c has a secrets
+// bundle but none of Ichor's objects, so Ichor must neither modify that bundle nor derive Secrets from it.
 func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()

@@ -19,8 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Each patch is reconciled at most twice per batching delay, not once per change: once to start the wait, and once to
-// compute its status.
+// When many Machines change, the status of each patch must be computed in batches, not once per Machine. A patch may be
+// reconciled at most twice per batching delay (settle): once to start the wait, and once to compute. w.counts waits
+// until a patch reports how many machines it selects, and how many run it.
 func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	// The many renders would delay the status updates that other tests wait for.
 	w := newWorldAlone(t)
@@ -65,6 +66,7 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	w.ready("first")
 	w.rests()
 
+	// Create the Machines, and then record that each runs all patches.
 	changeEachMachine(0, w.machineOf)
 	changeEachMachine(machines, func(name string) {
 		machine := &clusterv1.Machine{}
@@ -73,6 +75,7 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 		})
 	})
 
+	// An edit of one patch writes only that patch's status.
 	since := w.rests()
 	patch := &bootstrapv1.TalosConfigPatch{}
 	w.change(patch, "p0", func() { patch.Spec.Documents[0].SysctlConfig.Params["kernel.x0"] = "2" })

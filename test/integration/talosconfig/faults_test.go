@@ -230,6 +230,9 @@ func changeRegistry(values map[string]string) func(*world) {
 	}
 }
 
+// Each entry of faults breaks one input of a machine config (make) and repairs it (fix). Meanwhile, the TalosConfig
+// must have no bootstrap data, and must report the expected condition without quoting the registry password.
+//
 // contract: errors are conditions with documented reasons.
 func TestInputErrorsBecomeConditions(t *testing.T) {
 	t.Parallel()

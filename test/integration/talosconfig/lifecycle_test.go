@@ -108,6 +108,8 @@ func TestDataSecretIsNotRewrittenWhenItsInputsChange(t *testing.T) {
 	w.Expect(w.config("w-2").Status.ConfigContract).To(Equal("v1.13"))
 }
 
+// A machine waits for a missing patch, while the registry's Secret changes twice. Once the patch exists, the config
+// must have the current password, and not the one from the first attempt to render.
 func TestWaitingMachineIsRenderedWithCorrectedInputs(t *testing.T) {
 	w := newRegistryCluster(t, registryYAML)
 	w.machine("w-1", worker, `patchRefs: [{name: sysctls}]`)
@@ -201,7 +203,8 @@ func TestStatusAndOwnerAreRestoredAfterAMove(t *testing.T) {
 	w.Expect(status.ConfigContract).To(Equal(before.ConfigContract))
 }
 
-// The status is built from the data Secret's annotations, which a user can corrupt.
+// The status is built from the data Secret's annotations, which a user can corrupt. Invalid values must be left out of
+// the status, whose schema would reject them, so that the TalosConfig still becomes ready.
 func TestBrokenAnnotationsDoNotBlockTheStatus(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")

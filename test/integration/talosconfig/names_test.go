@@ -110,7 +110,8 @@ func TestUserWrittenBootstrapDataIsPreserved(t *testing.T) {
 	}
 }
 
-// The cache selects Secrets by label, so it misses a data Secret that has lost the label.
+// The cache selects Secrets by label, so it misses a data Secret that has lost the label. The reconciler must find that
+// Secret anyway and restore its label, instead of treating it as deleted.
 func TestUnlabeledSecretIsStillFound(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")

@@ -39,6 +39,9 @@ func (w *world) runs(name string, generation int) {
 	})
 }
 
+// A patch's status must follow its machines as they are created, join and change. w.counts waits for the number of
+// machines that the patch selects and the number that run it. w.patchReports waits for a condition: its type, status,
+// reason and message. patchYAML is the patch "sysctls", for all machines.
 func TestPatchStatusReportsMachineCountsEffectivenessAndErrors(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)

@@ -79,7 +79,9 @@ func patch(documents string) func(*assess.Subject) {
 	}
 }
 
-// Each case changes a bare-metal worker that is up to date on Talos v1.13.9. raiseTalos requests v1.14.1.
+// Assess compares a node with its spec, and returns the next work, a problem that blocks it, or both. Each case changes
+// a bare-metal worker that is up to date on Talos v1.13.9. raiseTalos requests v1.14.1, and recordAsRendered records
+// the active config as rendered from the current inputs.
 func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *testing.T) {
 	ownSchematic := strings.Repeat("a", 64)
 
@@ -195,8 +197,9 @@ func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 	}
 }
 
-// The user removes the nodeID key. Talos enrolls the TPM key only at a boot, so a reboot with both keys comes first
-// unless one is known to have happened: for EPHEMERAL, that is if the node booted with its config.
+// A volume has a nodeID key and a TPM key, and the user removes the nodeID key. Talos enrolls the TPM key only at a
+// boot, so removing the other too early would lock the volume. A reboot with both keys therefore comes first
+// (rebootsToEnroll), except for EPHEMERAL on a node that is known to have booted with both.
 func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 	for _, test := range []struct {
 		volume                       string

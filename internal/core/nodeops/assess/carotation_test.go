@@ -37,7 +37,7 @@ func nodeRunningBundle(secret *corev1.Secret, controlPlane bool) *assess.Subject
 }
 
 // Each of the three phases of a Talos CA rotation reaches a node in one operation that interrupts nothing. Even if a
-// phase's config equals one that the node ran before (Kept), it must not be treated as a revert.
+// phase's config equals one that the node ran before (EarlierConfigs), it must not be treated as a revert.
 func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 	for _, controlPlane := range []bool{true, false} {
 		secret := nodeopstest.NewBundleSecret()

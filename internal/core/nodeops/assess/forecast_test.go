@@ -16,6 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A forecast summarizes all the work that a node still needs: its final Talos, the strongest effect, whether it
+// reboots, and the config paths that change. Each case changes an up-to-date worker on Talos v1.13.9 (before).
+// raiseTalos requests v1.14.1 (target).
 func TestForecastHasTheCombinedEffectOfAllPendingOperations(t *testing.T) {
 	type change = func(*assess.Subject)
 

@@ -17,7 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// The node boots with GRUB unless a case says otherwise. With contract v1.13, GRUB takes the arguments of the image.
+// New kernel arguments need a reinstall, which is pointless if the node would ignore them. Such an edit is blocked with
+// a problem, or gets a remark if the node may need the reinstall anyway. running sets up the node, and edit is the
+// user's change. By default, the node has GRUB and contract v1.13, with which GRUB takes the arguments of the image.
 func TestNodeIsNotReinstalledOnlyForKernelArgumentsThatItIgnores(t *testing.T) {
 	type changes = []func(*assess.Subject)
 

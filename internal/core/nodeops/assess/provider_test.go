@@ -50,7 +50,8 @@ func expectNoChange(g Gomega, s *assess.Subject) {
 	g.ExpectWithOffset(1, got.Goals).To(HaveKeyWithValue(nodeops.KindConfig, nodeops.Goal(nodeops.Digest(string(nodeops.Hash(s.Node.Active))))))
 }
 
-// vSphere updates the host label of a Machine whenever its VM moves.
+// vSphere updates the host label of a Machine whenever its VM moves. That label must affect neither the node's config
+// nor the fingerprint of its inputs, or each move would start an operation.
 func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
 	g := NewWithT(t)
 	s := onTalos(target.Version)
@@ -95,8 +96,9 @@ func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
 	}
 }
 
-// Tinkerbell replaces the placeholder in the bootstrap data. Each case has the ID of the Machine, that in its node's
-// config, and the desired one.
+// Tinkerbell replaces the placeholder PROVIDER_ID in the bootstrap data with the real ID. Ichor must not treat that as
+// drift, and must keep the ID in later configs. machine is the Machine's provider ID, node is the value in the running
+// config, and want is the value in the next config.
 func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 	const id, placeholder = "tinkerbell://tink/host-1.lab", "PROVIDER_ID"
 
@@ -120,6 +122,7 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 			s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(placeholder), []byte(test.node))
 			g.Expect(assess.Assess(*s).InSync).To(Equal(test.inSync))
 
+			// An unrelated edit makes Ichor render a new config.
 			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID, v: "2"}}}}}`)(s)
 			g.Expect(string(assess.Assess(*s).Config)).To(ContainSubstring("provider-id: " + test.want + "\n"))
 		})

@@ -28,6 +28,9 @@ func upgrading(from, to, extension string) *assess.Subject {
 	return s
 }
 
+// An upgrade to a release with a known defect that affects the node is blocked until the user accepts the defect, and
+// then proceeds with a warning. Each key is the ID of a defect. upgrading takes the running version, the target version
+// and the node's extension.
 func TestUpgradeWaitsForAKnownDefectThatAffectsTheNodeUntilItIsAccepted(t *testing.T) {
 	onUSB := upgrading("v1.13.9", "v1.14.0", "other")
 	onUSB.Disks = func() []volumes.Disk {
@@ -94,6 +97,9 @@ func TestDefectOfALaterHopIsReportedInAdvance(t *testing.T) {
 	g.Expect(assess.ForecastOf(*s).Problems).To(ConsistOf(HaveField("Reason", controlplanev1.KnownDefectReason)))
 }
 
+// A node runs the first Talos minor that Ichor does not know. Its patch upgrade is blocked until allowUnknownMinor
+// names that minor, and then proceeds with warnings. upgrading takes the running version, the target version and the
+// node's extension.
 func TestNodeOnTheNextMinorIsManagedOnlyWhileThatIsAllowed(t *testing.T) {
 	g := NewWithT(t)
 	next := version.NextMinor()

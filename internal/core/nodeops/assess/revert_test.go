@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 )
 
+// A take-back is Ichor's automatic revert of a failed change. It restores the saved config whose hash the change
+// recorded (good). It must be reported as impossible while that config is missing, and as done once the node runs it.
 func TestTakeBackRestoresTheKeptLastGoodConfigAndIsImpossibleWithoutIt(t *testing.T) {
 	s := upToDate(bundle)
 	good := withDebug(s.Node.Active)

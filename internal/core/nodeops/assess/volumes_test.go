@@ -38,6 +38,10 @@ func withDisk(s *assess.Subject, disk volumes.Disk) {
 	s.Disks = func() []volumes.Disk { return []volumes.Disk{disk} }
 }
 
+// A volume that may hold data cannot be deleted, moved or shrunk (protected), while one that was never provisioned or
+// formatted can be corrected or deleted. The node has one 500 GB NVMe disk and the config for the storage "running".
+// Each case is named for the volume's state and the user's edit, and expects a part of the work's summary or the reason
+// of a problem.
 func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
 	type volume = bootstrapv1.StorageVolume
 

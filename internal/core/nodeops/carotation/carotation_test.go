@@ -15,7 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// Each case starts with a requested rotation of the Talos CA, and nodes that only have the old CA. None of them lets it advance.
+// A CA rotation that cannot advance must report why: as blocked if the user has to act, and otherwise as in progress.
+// Each case starts with a requested rotation of the Talos CA, and nodes that only have the old CA. a2 is a worker in
+// pool a, and b1 one in pool b.
 func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 	const blocked, waiting = controlplanev1.CARotationBlockedReason, controlplanev1.CARotationInProgressReason
 	const finished secrets.CAPhase = ""
@@ -63,6 +65,8 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 	}
 }
 
+// Each key is the text that the plan must show for the state of a rotation. Switched is when all API servers began to
+// use the new CA, after which Ichor restarts the system pods.
 func TestPlanNamesThePhaseOfARunningCARotation(t *testing.T) {
 	const issue = "The rotation of the Kubernetes CA is in phase 2 of 3 (issue from the new CA)"
 

@@ -81,6 +81,9 @@ func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 	}
 }
 
+// Once the API servers use the new Kubernetes CA, Ichor restarts the workloads in kube-system. Those on the host
+// network go first, because the others may depend on them. A rollout that never completes delays the rotation only
+// until restartTimeout.
 func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) {
 	k := kubernetesRotation(secrets.CAIssue)
 	k.State.Switched = k.Now // all API servers have just switched to the new CA
@@ -109,6 +112,8 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 	check.EqualIn(t, "it advances although CoreDNS never completes", true, k.decide().Advance)
 }
 
+// The annotations request a rotation of both CAs, but only one may run at a time. Next takes the stored state, in which
+// Request and KubernetesRequest are the annotation values that have already been served.
 func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 	both := map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
 

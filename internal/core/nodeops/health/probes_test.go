@@ -44,7 +44,9 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 	}
 }
 
-// A contained change cannot harm workloads. Placement is true if a change may leave a workload without a Node.
+// RiskOf decides which checks a change needs. LowRisk, which skips checks, is set only if every changed setting is
+// known to be harmless to workloads. Placement is set if the change may leave a workload without a Node. An unknown
+// setting gets every check.
 func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	label := configchange.Change{Kind: "KubeNodeConfig", Path: []string{"labels", "a"}, Effect: configchange.Immediate}
 	taint := configchange.Change{Kind: "Config", Path: []string{"machine", "nodeTaints", "a"}, Effect: configchange.Restart}
@@ -60,7 +62,7 @@ func TestOnlyChangesThatAreKnownToBeContainedSkipChecks(t *testing.T) {
 	check.Equal(t, health.Risk{Placement: true}, riskOf(label, document("SysfsConfig")))
 
 	unknown := riskOf(document("FutureConfig"))
-	check.EqualIn(t, "an unknown setting: Contained", false, unknown.LowRisk)
+	check.EqualIn(t, "an unknown setting: LowRisk", false, unknown.LowRisk)
 	check.EqualIn(t, "its placement is checked", true, unknown.Placement)
 	check.EqualIn(t, "the number of its probes, which is all", 18, len(unknown.Probes))
 	check.EqualIn(t, "the leaders that it concerns", []string{"kube-controller-manager", "kube-scheduler"}, unknown.LeaderElected)

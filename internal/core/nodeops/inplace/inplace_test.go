@@ -49,6 +49,8 @@ func TestWorkerWhoseChangesAreOnlyReportedKeepsItsWholeGroup(t *testing.T) {
 	}
 }
 
+// Cluster API asks whether a worker's TalosConfig can be updated in place. Each case changes one field of an empty
+// spec. Only a new installer image is accepted, so any other change replaces the Machine.
 func TestOnlyTheInstallerImageOfATalosConfigChangesInPlace(t *testing.T) {
 	for name, test := range map[string]struct {
 		desired  bootstrapv1.TalosConfigSpec

@@ -26,9 +26,9 @@ func pass(c *nodeops.Cluster, machines ...nodeops.Machine) (successor string) {
 	return rolloutwatch.Watch(*c, nil).BlamedMachine
 }
 
-// Deleting w1 must not resume a rollout whose change failed on it, so the failure moves to w2. pass evaluates the
-// cluster with the given Machines, and returns the one that inherits a failure. successor is empty if w1's state says
-// nothing against the current change.
+// Deleting w1 must not resume a rollout whose change failed on it, so w2 inherits the failure (successor). Nothing is
+// inherited if w1's state is no evidence against the current change. wanting(name, goal) is a Machine that awaits a
+// config, and pass reconciles the given Machines and returns the one that inherits a failure.
 func TestOnlyAFailedImageOrConfigOutlivesItsMachine(t *testing.T) {
 	stuckAt := func(step nodeops.Step) nodeops.State {
 		return nodeops.State{Record: nodeops.Record{ID: "id", Work: wanting("", "a").Assessment.Work, Step: step, Stuck: true}}
@@ -53,6 +53,7 @@ func TestOnlyAFailedImageOrConfigOutlivesItsMachine(t *testing.T) {
 			failed.Interruptible = test.interruptible
 
 			NewWithT(t).Expect(pass(c, failed, wanting("w2", "b"))).To(BeEmpty(), name)
+			// w1 has been deleted.
 			NewWithT(t).Expect(pass(c, wanting("w2", "b"))).To(Equal(test.successor), name)
 		})
 	}
@@ -74,16 +75,19 @@ func TestFailureOfADeletedMachineEndsOnlyWithARetryOrAnEdit(t *testing.T) {
 	}
 
 	c := afterFailure()
+	// The failure survives a time without any Machines.
 	g.Expect(pass(c)).To(BeEmpty())
 	g.Expect(pass(c, wanting("w1", "a"))).To(Equal("w1"), "a later Machine, even of the same name, inherits it")
 
 	c = afterFailure()
+	// Only a new goal for the remaining Machine counts as an edit.
 	c.Revision = "moved"
 	g.Expect(pass(c, wanting("w2", "b"))).To(Equal("w2"), "a new revision alone is no edit")
 	g.Expect(pass(c, wanting("w2", "edited"))).To(BeEmpty())
 	g.Expect(c.FailedChanges).To(BeEmpty())
 
 	c = afterFailure()
+	// w2 has inherited the failure, and the user then clears it there with a retry.
 	successor := wanting("w2", "b")
 	deleted := failed
 	successor.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "b"}

@@ -39,10 +39,10 @@ func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 	}
 }
 
-// Three workers have a change, and w1 has been unreachable for a minute. With an empty result, the rollout goes on.
-// A trial is a node's record of the change. A contained change cannot affect pods or the cluster. A provider may
-// reclaim an interruptible node. A failure that the change may not have caused is investigated: the node undoes the
-// change for a comparison, and then repeats it.
+// Three workers have a config change, and w1 has been unreachable for a minute. That is blamed on the change, unless
+// the change cannot affect pods or the cluster (contained), or the provider may have reclaimed the node
+// (interruptible). A doubtful failure holds the rollout for an investigation: the node undoes the change for a
+// comparison, and then repeats it. An empty result means that the rollout continues.
 func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterruptible(t *testing.T) {
 	type (
 		edit   func(*nodeops.Cluster)

@@ -29,6 +29,9 @@ func rebootOf(machine string) safety.Disruption {
 	return d
 }
 
+// rebootOf returns a safe reboot of the worker w1, or of cp0 in a control plane with three healthy etcd members. Each
+// case changes that situation, and expects the reason with which the safety rules block the reboot. By default, only
+// one worker may be unavailable.
 func TestEachRuleBlocksTheRebootThatItMust(t *testing.T) {
 	for name, test := range map[string]struct {
 		machine string

@@ -61,6 +61,9 @@ func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T
 	}
 }
 
+// An urgent revert runs on an unhealthy cluster, and skips the usual preconditions. It must still not reboot a member
+// that etcd needs for its quorum, or restart the last working API server of several. A "live" revert needs no reboot.
+// Rebooting the only control-plane node while it serves needs allowDowntime.
 func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 	for name, test := range map[string]struct {
 		members, servers states // of etcd and the API servers; those of the reverting node come first

@@ -17,7 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// The workers are a1 and a2 in pool a, and b1 and b2 in pool b. They go in the order of their names.
+// The workers a1 and a2 (pool a), and b1 and b2 (pool b) need an upgrade, and go in the order of their names. Those
+// that are unavailable or hold the disruption lease count toward maxUnavailable, which defaults to 1. granted lists the
+// Machines that may start.
 func TestNoMoreWorkersAreDisruptedThanTheLimitsAllow(t *testing.T) {
 	grants{
 		"one worker by default":                    {given: unchanged, granted: []string{"a1"}},
@@ -43,8 +45,9 @@ func TestNoMoreWorkersAreDisruptedThanTheLimitsAllow(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
-// The fleet has cp1, cp2 and the pools a (a1, a2) and b (b1, b2). By default, one worker goes at a time, in the order
-// of their names.
+// The fleet has cp1, cp2 and the pools a (a1, a2) and b (b1, b2), and the workers need an upgrade. By default, one goes
+// at a time, in the order of their names. Each case changes that order, or locks a Machine with a Prohibition. granted
+// lists the Machines that may start.
 func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 	grants{
 		"control plane first": {given: func(f *fleet) { f.maxUnavailable("4"); f.needs("cp", upgrade) }, granted: []string{"cp1"}},
@@ -71,8 +74,9 @@ func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
-// Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. A repair is work on a node that is
-// itself unavailable.
+// Upgrades wait while the control plane is scaling or has an unavailable node, but light changes and repairs do not. A
+// repair is work on a node that is itself unavailable. Unless a case sets other work, the workers a1, a2, b1 and b2
+// need an upgrade. granted lists the Machines that may start.
 func TestUnstableControlPlaneHoldsOnlyTheWorkThatDependsOnIt(t *testing.T) {
 	grants{
 		"control plane is scaling":                 {given: func(f *fleet) { f.needs("cp", upgrade); f.ControlPlaneChanging = true }, granted: nil, message: "being added"},
@@ -91,7 +95,9 @@ func TestUnstableControlPlaneHoldsOnlyTheWorkThatDependsOnIt(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
-// The workers are a1 and a2 in pool a, and b1 and b2 in pool b. A config is proven once any node has finished it.
+// A bad change must reach few nodes, so the others wait until the first (the canaries) have finished it. A config is
+// proven once any node has finished it. The workers are a1 and a2 in pool a, and b1 and b2 in pool b, and by default
+// they need an upgrade. granted lists the Machines that may start.
 func TestRolloutWidensOnlyAfterItsFirstNodesHavePassed(t *testing.T) {
 	grants{
 		"one canary in each pool":              {given: (*fleet).useCanaryPerPool, granted: []string{"a1", "b1"}},
@@ -112,7 +118,9 @@ func TestRolloutWidensOnlyAfterItsFirstNodesHavePassed(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
-// Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. One Machine goes at a time.
+// A closed gate blocks all work except that on a Node that is down. A missing etcd snapshot blocks only control-plane
+// upgrades, and an unregistered schematic only Talos upgrades. By default, the workers a1, a2, b1 and b2 need an
+// upgrade, one at a time. granted lists the Machines that may start.
 func TestGatesSnapshotsAndSchematicsHoldOnlyTheWorkThatNeedsThem(t *testing.T) {
 	grants{
 		"closed gate": {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
@@ -179,7 +187,9 @@ func TestMaintenanceWindowsFollowDaylightSavingTime(t *testing.T) {
 	}
 }
 
-// Machines a and b are being deleted, and are already under way unless Held. next is released once awaited has finished.
+// The user's gates must see one disruption at a time. Machines a and b are being deleted: one with the gates hook is
+// still blocked, and one without it is already under way. NextDeletion returns the blocked Machine to release next, and
+// the Machine whose deletion or reboot it must first await.
 func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 	for name, test := range map[string]struct {
 		a, b                     schedule.Deletion
@@ -202,7 +212,9 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 	}
 }
 
-// The workers a1 and a2 await an upgrade, and a1 goes first. A true value adds the taint, and a false one removes it.
+// The workers a1 and a2 await an upgrade, and a1 goes first. a2 is tainted while the rollout progresses, so that
+// evicted pods avoid a node that is drained next. TaintChanges takes whether each Node has the taint now, and returns
+// the changes: true adds it, and false removes it.
 func TestNodeThatIsDrainedLaterIsTaintedWhileItsRolloutProgresses(t *testing.T) {
 	type byNode = map[string]bool
 

@@ -17,6 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
+// Of six Machines, the control-plane Machine cp2 and the worker a1 have a change that cannot be applied in place.
+// Neither counts as up to date, but only cp2 is listed in Unapplied. The plan also reports the oldest Talos version of
+// any node.
 func TestPlanListsControlPlanesWithImpossibleChanges(t *testing.T) {
 	f := newFleet()
 	f.Get("cp2").Assessment.Problem = nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "the install disk")
@@ -29,6 +32,8 @@ func TestPlanListsControlPlanesWithImpossibleChanges(t *testing.T) {
 	check.EqualIn(t, "the oldest Talos version", before.Version, plan.TalosVersion)
 }
 
+// A node is upgraded from one Talos version (before) to another (target). While it reboots and reports no version, the
+// plan shows the one that the operation recorded at its start.
 func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 	running := nodeops.State{Record: nodeops.Record{ID: "id", Work: upgrade, Before: nodeops.Before{System: before}}}
 
@@ -117,7 +122,9 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 	}
 }
 
-// A rollout on a1 and a2 has failed on a1, whose check has passed again since. Each key is the expected message.
+// A rollout on a1 and a2 has failed on a1, whose check has passed again since. The plan's Aftermath must tell the user
+// whether everything is back to normal, or what remains. Each key is the expected text, and its function sets up the
+// situation.
 func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	for want, change := range map[string]func(*fleet){
 		"Ichor reverted the change, and the node passes its checks again": unchanged,

@@ -54,8 +54,9 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 	}
 }
 
-// a1 got a change an hour ago, and b2 just now. The gates are closed, and were last open at openAt. Every Machine has
-// the same work.
+// A config change may itself close one of the user's gates, which must not block its revert. Only a node that changed
+// after the gates were last open (openAt) may therefore revert while they are closed. a1 changed an hour ago, and b2
+// just now. granted lists the Machines that may start.
 func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	withReboot := nodeops.Work{Kind: nodeops.KindConfig, Signature: "module", Impact: nodeops.ImpactReboot}
 	revert := withReboot
@@ -115,6 +116,8 @@ func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 	})
 }
 
+// Worker a1 awaits a phase of a Talos CA rotation. It may start only once both control-plane nodes have that phase
+// (InSync), because they issue its certificate and proxy calls to it. granted lists the Machines that may start.
 func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 	grants{
 		"cp2 lacks them": {given: func(f *fleet) { f.Get("cp2").Assessment.InSync = false }, granted: nil},
@@ -126,6 +129,9 @@ func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 	})
 }
 
+// cp1 awaits a phase of a Kubernetes CA rotation. It may start only once every worker has finished that phase, so that
+// no kubelet loses the API. A closed gate blocks only the first control-plane node. granted lists the Machines that may
+// start.
 func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
 	grants{
 		"all workers have them":     {given: unchanged, granted: []string{"cp1"}},
@@ -146,7 +152,9 @@ func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
 	})
 }
 
-// The work of a1 was postponed. The other work, on b1, is postponed for another hour. The default work is a live change.
+// The postponed work of a1, by default a live change, starts again once its retry is due, or earlier if it has become
+// urgent. A reboot also waits while another reboot is postponed. That other work is on b1, and is postponed for another
+// hour.
 func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 	due := nodeops.Postponed{Until: now}
 	notDue := nodeops.Postponed{Until: now.Add(time.Minute)}
@@ -177,6 +185,8 @@ func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 	}
 }
 
+// A worker runs no etcd, so the etcd version of the control plane must not block its upgrade. All workers need an
+// upgrade, and a1 is the first in the order.
 func TestOldEtcdDoesNotHoldTheUpgradeOfAWorker(t *testing.T) {
 	f := newFleet(workersNeed(upgrade))
 	old := nodeops.System{Version: "v1.13.0"} // its etcd would hold the upgrade of a control-plane node

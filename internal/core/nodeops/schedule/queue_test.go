@@ -63,8 +63,9 @@ var setbacks = map[string]func(*nodeops.Machine){
 	"stuck":        func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: lightChange, Stuck: true} },
 }
 
-// w00 to w15 run a light change, w16 to w47 wait in the queue, and a1 has finished. Update reports whether the queue is
-// still valid.
+// The queue grants light changes without reading all Machines again, so any event but ordinary progress must invalidate
+// it. Update takes a changed Machine, and reports whether the queue is still valid. w00 to w15 run a light change, w16
+// to w47 wait, and a1 has finished. setbacks are events such as a failure or a lost lease.
 func TestOnlyTheProgressOfLightWorkKeepsAQueueValid(t *testing.T) {
 	for name, setback := range setbacks {
 		t.Run(name, func(t *testing.T) {

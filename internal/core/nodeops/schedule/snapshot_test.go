@@ -59,8 +59,8 @@ func TestFirstAndLatestEtcdSnapshotOfTheCurrentUpgradeArePinned(t *testing.T) {
 }
 
 // The condition reports a failed snapshot, and a scheduled one that is 20 minutes late, but not yet one that is 10
-// minutes late. Each case has the record, the schedule, the time of etcd's initialization, the time that has passed
-// since noon, and the expected reason.
+// minutes late. now is noon, initialized is when etcd was bootstrapped, and the condition is evaluated at now plus
+// after.
 func TestFailedOrOverdueEtcdSnapshotIsReported(t *testing.T) {
 	const hourly = "0 * * * *"
 
@@ -77,12 +77,12 @@ func TestFailedOrOverdueEtcdSnapshotIsReported(t *testing.T) {
 		after       time.Duration
 		want        string
 	}{
-		"being taken":       {taken, hourly, now, 70 * time.Minute, "SnapshotsCurrent"},
-		"late":              {taken, hourly, now, 80 * time.Minute, "SnapshotOverdue"},
-		"no schedule":       {taken, "", now, 80 * time.Minute, "SnapshotsCurrent"},
-		"failed":            {failed, "", now, 0, "SnapshotFailed"},
-		"the first is late": {none, hourly, now, 20 * time.Minute, "SnapshotOverdue"},
-		"no etcd yet":       {none, hourly, time.Time{}, 20 * time.Minute, "SnapshotsCurrent"},
+		"being taken":       {record: taken, cron: hourly, initialized: now, after: 70 * time.Minute, want: "SnapshotsCurrent"},
+		"late":              {record: taken, cron: hourly, initialized: now, after: 80 * time.Minute, want: "SnapshotOverdue"},
+		"no schedule":       {record: taken, initialized: now, after: 80 * time.Minute, want: "SnapshotsCurrent"},
+		"failed":            {record: failed, initialized: now, want: "SnapshotFailed"},
+		"the first is late": {record: none, cron: hourly, initialized: now, after: 20 * time.Minute, want: "SnapshotOverdue"},
+		"no etcd yet":       {record: none, cron: hourly, after: 20 * time.Minute, want: "SnapshotsCurrent"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.EqualIn(t, name, test.want, test.record.Condition(test.cron, test.initialized, now.Add(test.after)).Reason)

@@ -14,9 +14,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// cp1 holds the lease and is restarting, which may take 5 minutes. The Machine of each case has an urgent take-back
-// with some impact. A worker's reboot waits instead for the Kubernetes API, and for urgent work on the control plane.
-// By default, cp2 serves the API.
+// Two control-plane nodes must not be interrupted at once, even by an urgent take-back. cp1 (the holder of the lease)
+// is restarting, and cp2 serves the API. cp2's take-back waits, unless it would interrupt nothing that works, or cp1
+// has finished or failed to recover for over 5 minutes. A worker's reboot waits only for the Kubernetes API, and for
+// urgent work on the control plane.
 func TestUrgentWorkWaitsForARestartingControlPlaneNodeOnlyIfItInterruptsAnotherOne(t *testing.T) {
 	holder := func(change func(*nodeops.Machine)) func(*fleet) { return func(f *fleet) { f.Each("cp1", change) } }
 	holderAt := func(step nodeops.Step, age time.Duration) func(*fleet) {
@@ -84,6 +85,8 @@ func TestNodeThatUndidASuspectedChangeGetsItAgainBeforeOtherNodes(t *testing.T) 
 	check.Equal(t, []string{"b2"}, f.granted())
 }
 
+// A node is also ordered to take a change back during an investigation, which only tests whether the change caused a
+// problem. The plan must not report TakingBack until the rollout has failed.
 func TestPlanReportsATakeBackOnlyForAFailedRollout(t *testing.T) {
 	f := newFleet(workersNeed(upgrade))
 	f.Verdict.Orders = map[string]rolloutwatch.Orders{"a1": {TakeBack: true}}
@@ -108,9 +111,10 @@ func TestFailedConfigChangeStopsTheRevertsOfOtherNodesUnlessItHasCutItsNodeOff(t
 	}.check(t, func(f *fleet) { f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart) })
 }
 
-// A revert is the user's return to an earlier config, and a take-back is Ichor's after a failed rollout. Either is
-// urgent if the cluster is too unhealthy for the ordinary steps. To pass an obstacle is to start despite it. Only one
-// worker may be unavailable.
+// A bad change may itself cause a lost worker, a closed gate or a failing endpoint, so those must not block the work
+// that undoes it. That work is a revert by the user or a take-back by Ichor, and is urgent if the cluster is too
+// unhealthy for the ordinary steps. Each case gives a1 such work and one obstacle, and "passes" means that it starts
+// anyway. Only one worker may be unavailable.
 func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
 	workerDown := func(f *fleet) { f.Get("b1").Unavailable = true }
 	workerBusy := func(f *fleet) { f.runs("b1", reboot) }

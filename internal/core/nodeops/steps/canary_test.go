@@ -147,8 +147,9 @@ func (n *canaryNode) run(g Gomega) int {
 	return 0
 }
 
-// The canary runs once before the change, and after it until it passes or has failed three times. The manager is killed
-// at each decision in turn.
+// A canary pod runs once before the change, and after it until it passes or has failed three times. Only a check that
+// passed before can fail the change, and one that already failed causes a warning. Each case is repeated with the
+// manager killed at each decision in turn, which must not affect the result.
 func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 	for name, test := range map[string]struct {
 		work             nodeops.Work

@@ -160,7 +160,9 @@ func (tests liveChanges) check(t *testing.T) {
 	}
 }
 
-// The node is cp0, the first of three API servers. Its restart takes 30 s from the Try, and it must then stay healthy for 30 s.
+// Ichor applies a change in Talos' try mode (Try), and makes it permanent (Confirm) once the API server has restarted,
+// which takes 30 s, and has stayed healthy for 30 s. Each case simulates the control-plane node cp0: eachSecond sets
+// its health, and timeline lists the expected calls and the outcome.
 func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *testing.T) {
 	liveChanges{
 		"a valid change is confirmed after the stability period": {
@@ -196,7 +198,9 @@ func TestLiveChangeIsConfirmedOnceItsComponentsHaveRestartedAndStayHealthy(t *te
 	}.check(t)
 }
 
-// The node is cp0, the first of three API servers. Its restart takes 30 s from the Try, and it must then stay healthy for 30 s.
+// A change restarts the API server of cp0, the first of three. It must not start while another is down, and a serving
+// node first hands over the virtual IP. eachSecond sets the simulated health, and timeline lists the expected calls and
+// the outcome. The restart takes 30 s from the Try, and a stability period follows.
 func TestAPIServerRestartsOnlyOnceOthersCanTakeItsTraffic(t *testing.T) {
 	liveChanges{
 		"the virtual IP moves first": {
@@ -218,8 +222,9 @@ func TestAPIServerRestartsOnlyOnceOthersCanTakeItsTraffic(t *testing.T) {
 	}.check(t)
 }
 
-// A restart takes 30 s from the Try, and the node must then stay healthy for 30 s. "Abandoned" is neither a success nor
-// a failure.
+// If a check already failed before a change, or cannot be read, it is no evidence for or against the change. The change
+// is made permanent (Confirm) with the outcome "Abandoned", which is neither a success nor a failure. eachSecond sets
+// the simulated health. A restart takes 30 s from the Try, and the node must then stay healthy for 30 s.
 func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *testing.T) {
 	liveChanges{
 		"an earlier problem is not blamed on the change": {
@@ -243,8 +248,10 @@ func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *t
 	}.check(t)
 }
 
-// The node is cp0, whose restart takes 30 s from the Try. Ichor undoes a crash at once, a failing probe after 10 s, and
-// other problems after 280 s, which is 20 s before Talos would.
+// A change in try mode restarts the API server of cp0, which takes 30 s from the Try. Ichor undoes it at once for a
+// crash, after 10 s for a failing probe, and after 280 s for other problems, which is 20 s before Talos would.
+// eachSecond sets the simulated health, timeline lists the expected calls and the outcome, and cause is a part of the
+// failure's message.
 func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 	liveChanges{
 		"a crashing API server is undone at once": {

@@ -21,8 +21,8 @@ func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) 
 		result steps.Result
 		calls  OmegaMatcher
 	}{
-		"denied":            {steps.Result{Error: "denied the call"}, Equal(1)},
-		"the install fails": {steps.Result{Error: "failed to pull", Rejected: true, Temporary: true}, BeNumerically("~", 10, 5)},
+		"denied":            {result: steps.Result{Error: "denied the call"}, calls: Equal(1)},
+		"the install fails": {result: steps.Result{Error: "failed to pull", Rejected: true, Temporary: true}, calls: BeNumerically("~", 10, 5)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -24,6 +24,9 @@ func TestClusterThatHasNeverServedRunsNoHooks(t *testing.T) {
 	check.EqualIn(t, "a hook has begun", false, record.Hooks.InProgress())
 }
 
+// The user's hooks run as Jobs, one before the drain ("the first") and one after the reboot ("the second"). An upgrade
+// starts each Job and waits for it to succeed, and is stuck if it fails or hangs. Each case makes one decision at step
+// "from" after the given events, and expects the step "to".
 func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 	template := controlplanev1.CronJobReference{Namespace: "ops", Name: "hook"}
 	noTemplate := func(o *steps.Operation) {

@@ -77,9 +77,10 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	return n
 }
 
-// A worker gets a change for a minute in try mode. If only an application fails, or an interruptible (spot) node is
-// lost, the change is undone for a comparison and gets a second attempt of 5 minutes. Other harm fails it at once.
-// "Abandoned" is neither success nor failure.
+// An application can fail, or an interruptible (spot) node be lost, by coincidence. Ichor therefore undoes the change
+// for a comparison, and fails it only if the problem returns in a second attempt. Other harm fails it at once. The
+// attempts last 1 and 5 minutes, and given runs throughout to simulate outages. "Abandoned" is neither success nor
+// failure.
 func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing.T) {
 	const always = true
 
@@ -175,8 +176,9 @@ func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing
 	}
 }
 
-// A change is under investigation while it is undone to test whether it caused a symptom. A provider may reclaim an
-// interruptible node at any time.
+// Ichor is undoing a change to test whether it made the node unreachable. Talos undoes it by itself after the try
+// timeout, so an interruptible node that is still gone then was probably reclaimed by its provider, and the operation
+// ends (idle). For an ordinary node, or after a second failure, it keeps waiting at step Undo.
 func TestUndoOfAnInvestigatedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTimeout(t *testing.T) {
 	interruptible := func(o *steps.Operation) { o.State.History.Trial.Interruptible = true }
 	investigation := func(phase nodeops.InvestigationPhase) event {
@@ -254,8 +256,9 @@ func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsI
 	}
 }
 
-// A change under investigation may have caused a symptom. It is undone (phases Undoing and Undone) and applied again
-// (Repeated). Each case starts work.
+// To test whether a change caused a symptom, Ichor undoes it (phases Undoing and Undone) and applies it again
+// (Repeated). Each case starts kubeletChange on a node with such a record. The investigation continues only if this is
+// the second attempt at the same change, or a later stage of that attempt.
 func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
 		trialGoal            nodeops.Goal
@@ -274,7 +277,7 @@ func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 
 			trial := steps.Next(n.Operation).State.Record.Trial
 			check.EqualIn(t, name, test.continues, trial.Investigation.Phase == nodeops.InvestigationRepeated)
-			check.EqualIn(t, name+": inherits Contained", false, trial.LowRisk)
+			check.EqualIn(t, name+": inherits LowRisk", false, trial.LowRisk)
 		})
 	}
 }

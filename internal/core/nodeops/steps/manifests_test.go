@@ -87,8 +87,10 @@ func TestFailingManifestSyncOutlivesItsOperationAndIsRetried(t *testing.T) {
 	g.Expect(o.State.Record).To(BeZero())
 }
 
-// Each case starts with an idle, up-to-date node and the pending sync of a manifest whose download was "old". Talos
-// gets 10 s to render its own manifests, and 30 s to download another.
+// A pending sync applies a node's manifests to the cluster, so it must wait while they may be outdated or their change
+// may still be undone. Talos gets 10 s to render its own manifests, and 30 s to download another, after which the sync
+// runs with a warning. Each case starts with an idle, up-to-date node, whose download had the digest "old" before the
+// change.
 func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *testing.T) {
 	at := func(step nodeops.Step, purpose nodeops.Purpose) event {
 		return func(o *steps.Operation) { o.State.Record = manifestWorkAt(step, purpose).State.Record }
@@ -145,7 +147,8 @@ func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifest
 	}
 }
 
-// In a take-back, Ichor reverses a failed change. In a revert, the user does. The objects to revert are candidates for deletion.
+// When Ichor takes back a failed change, the objects of that change's manifests become candidates for deletion
+// (ToRevert). When the user reverts a change, they are only recorded as having existed before, and stay in the cluster.
 func TestTakeBackRemovesManifestObjectsButARevertDoesNot(t *testing.T) {
 	g := NewWithT(t) // Before each operation, the node's manifests have cniObjects.
 
@@ -202,8 +205,9 @@ func TestWorkloadsOfManifestsAreRecordedOnlyBeforeTheFirstSyncAttempt(t *testing
 	}
 }
 
-// A trial is the record of one config change on a node. Talos' own manifests do not count as a change during a
-// Kubernetes upgrade.
+// A manifest can harm any node, so the start of a manifest change records which Machines are already unhealthy (w1), to
+// avoid blaming it for them. Talos' own manifests do not count as a change during a Kubernetes upgrade, and a later
+// stage keeps the first record.
 func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 	ids := []string{"id"}
 	w1Unhealthy := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}
@@ -234,8 +238,9 @@ func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 	}
 }
 
-// The change is undone to test whether it broke an application. Its new objects stay, so a problem that outlasts the
-// undo fails the change.
+// A change with a manifest is undone to test whether it broke an application. Its new objects stay in the cluster
+// meanwhile, so a problem that outlasts the undo (withoutChange) fails the change. The objects are scheduled for a
+// revert only once the rollout has failed.
 func TestManifestObjectsOfAnUndoneChangeAreRevertedOnlyOnceItsRolloutHasFailed(t *testing.T) {
 	for name, test := range map[string]struct {
 		withoutChange event
@@ -272,7 +277,9 @@ func TestManifestObjectsOfAnUndoneChangeAreRevertedOnlyOnceItsRolloutHasFailed(t
 	}
 }
 
-// The sync of the manifest 99-add-on is still pending when the next change syncs. Talos has downloaded its content "v2" by then.
+// The sync of the downloaded manifest 99-add-on is still pending when the next change syncs, and Talos now has its
+// content "v2". Both are applied at once only if that differs from the content before the first change
+// (earlierDownloads), and the next change does not alter the same URL. Otherwise the sync waits for the download.
 func TestPendingDownloadIsAppliedWithTheNextChangeOnceItsContentIsNew(t *testing.T) {
 	for name, test := range map[string]struct {
 		earlierDownloads map[string]string

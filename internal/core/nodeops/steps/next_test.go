@@ -63,7 +63,9 @@ func TestUpgradeIsInstalledOnlyAfterASafeAndCompleteDrain(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
-// A call counts as lost if it has had no effect for 20 s. The deadline of each step is 20 minutes.
+// An install or reboot that may still be running must not be repeated. A call counts as lost only after 20 s without an
+// effect, and the upgrade then returns to Recheck. It is stuck after the step's deadline of 20 minutes. Each case makes
+// one decision at step "from" after the given events, and expects the step "to".
 func TestUpgradeWaitsWhileItsInstallOrRebootMayStillRun(t *testing.T) {
 	transitions{
 		"install may be in flight": {from: "Install", to: "Install"},
@@ -153,6 +155,8 @@ func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	check.EqualIn(t, "the baseline", nil, record.StorageBaseline)
 }
 
+// While a drain runs, its message names the remaining pod. At the deadline, the upgrade is postponed and the Node
+// uncordoned (step Restore), and the message must say why the eviction was rejected.
 func TestOverdueDrainReportsTheLastRejectedEviction(t *testing.T) {
 	rejected := func(o *steps.Operation) { o.State.Record.Message = "PodDisruptionBudget web forbids it" }
 
@@ -162,6 +166,8 @@ func TestOverdueDrainReportsTheLastRejectedEviction(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// Reads returns the set of inputs that the controller must fetch before the next decision. A retest repeats the check
+// that failed a change, so it needs the canary pod only if that has run.
 func TestStepsSkipTheReadsThatTheyDoNotNeed(t *testing.T) {
 	withCanary := func(o *steps.Operation) { o.State.Record.Canary.Started = now }
 
@@ -176,8 +182,9 @@ func TestTalosReadinessSufficesAsHealthCheckOnlyForAWorkerThatRestartsNothing(t 
 	check.EqualIn(t, "the control plane", false, changeAt(idle, onControlPlane).NeedsOnlyPoll(sysctlChange))
 }
 
-// A gate, a condition that operations wait for, may have been closed by such a change. The operation ends now, unless a
-// workload is down.
+// ConfigChangedAt lets the scheduler tell whether a change may have closed one of the user's gates. It is set when the
+// operation ends, provided that the config reached the node and was not a revert without a reboot. Each case is at the
+// last step, which ends unless a workload is down.
 func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *testing.T) {
 	reachedNode := func(o *steps.Operation) { o.State.History.AppliedConfig = kubeletChange.ConfigHash }
 	revert := purpose(nodeops.PurposeRevert)
@@ -228,6 +235,8 @@ func TestFailedConfigStopsGrantedWorkUnlessItIsCorrectedInsistedOnOrRepaired(t *
 	}.check(t, changeAt)
 }
 
+// For an idle Machine without a grant, Next must return no action and the unchanged state, including the ID of its last
+// operation.
 func TestIdleMachineRemembersItsLastOperation(t *testing.T) {
 	o := upgradeAt(idle, withoutLease)
 	o.State.History.LastOperation = "earlier"
@@ -235,6 +244,9 @@ func TestIdleMachineRemembersItsLastOperation(t *testing.T) {
 	check.Equal(t, steps.Decision{State: o.State}, steps.Next(*o))
 }
 
+// An upgrade starts by recording the node's Talos version, boot ID and readiness, which later steps compare with. It
+// also clears LastUpgrade, the goal of the last completed upgrade. Each key is why the node is not ready, or empty if
+// it is.
 func TestStartOfAnUpgradeRecordsTheNodeAndForgetsTheLastUpgrade(t *testing.T) {
 	for notReady, ready := range map[string]bool{"": true, "etcd is not healthy": false} {
 		t.Run(notReady, func(t *testing.T) {

@@ -13,7 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A sysctl is a light change, which restarts nothing. A change is proven once another node is healthy with it.
+// A change that may harm workloads gets a stability period, the canary pod and a check of the workloads, until a node
+// of the same pool is healthy with it (provenInPool). A contained change gets only the stability period, and only if it
+// restarts something. The sysctl restarts nothing, unlike the kubelet change.
 func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 	for name, test := range map[string]struct {
 		work                                         nodeops.Work

@@ -72,6 +72,7 @@ func TestCleanupIsDeferredOnlyWhileTheAPIIsDownAndHoldsUpAnAbortOrARepair(t *tes
 		})
 	}
 
+	// A deferred cleanup resumes without a grant.
 	owed := func(o *steps.Operation) {
 		o.GrantedID = ""
 		o.State.History.DeferredCleanup = &nodeops.Record{ID: "id", CleanupOnly: true}
@@ -83,6 +84,9 @@ func TestCleanupIsDeferredOnlyWhileTheAPIIsDownAndHoldsUpAnAbortOrARepair(t *tes
 	}.check(t, upgradeAt)
 }
 
+// An upgrading node stays unreachable past the deadline. After the reboot into the new image, the message suggests
+// choosing the previous image in the boot menu. Once the node is going back to that image (Rollback, Recover), it
+// suggests only a power cycle.
 func TestBootMenuIsRecommendedOnlyWhileTheNewImageMayBeWhatHangs(t *testing.T) {
 	advice := func(step nodeops.Step, given event) string {
 		return steps.Next(*upgradeAt(step, unreachable, pastDeadline, given)).State.Record.Message
@@ -95,6 +99,8 @@ func TestBootMenuIsRecommendedOnlyWhileTheNewImageMayBeWhatHangs(t *testing.T) {
 	g.Expect(advice(nodeops.StepRecover, nil)).To(And(ContainSubstring("power-cycle"), Not(bootMenu)))
 }
 
+// An operation installed the new image, but ended before the reboot. The idle Machine must remember that until the node
+// reports a new boot, so that the next attempt only reboots.
 func TestInstalledUpgradeIsRememberedUntilTheNodeIsSeenToHaveRebooted(t *testing.T) {
 	remembered := func(given event) bool {
 		return steps.Next(*upgradeAt(idle, withoutLease, installed, given)).State.History.InstalledUpgrade != nil
@@ -108,6 +114,8 @@ func TestInstalledUpgradeIsRememberedUntilTheNodeIsSeenToHaveRebooted(t *testing
 	transitions{"no second install": {from: "StopStorage", given: installed, to: "Reboot", calls: steps.Reboot{}}}.check(t, upgradeAt)
 }
 
+// Talos never pulls a tag that it already has, so a corrected image would not reach the node. Any failure of an
+// upgrade, here an abort during the drain, therefore makes the next attempt pull its images afresh.
 func TestFailedUpgradeHasItsImagesPulledAgain(t *testing.T) {
 	NewWithT(t).Expect(steps.Next(*upgradeAt(nodeops.StepDrain, aborted)).State.History.MustPullAfresh).To(BeTrue())
 }

@@ -28,6 +28,8 @@ func TestFailedCheckIsRepeatedAfterTheUndoWhileItsResultMatters(t *testing.T) {
 	}.check(t, changeAt)
 }
 
+// A change in try mode fails at its deadline because the CNI's pod cannot start on the node. The failure records that
+// workload, unless there is a more severe problem, such as a crashing API server.
 func TestFailureNamesAWorkloadOnlyIfThatIsItsCause(t *testing.T) {
 	namedWorkload := func(problems ...event) nodeops.Workload {
 		return steps.Next(*changeAt(nodeops.StepTry, changeInTryMode, all(problems...), pastDeadline)).State.Failure.Workload
@@ -53,6 +55,8 @@ func TestRetestIncludesTheFailedWorkloadOnce(t *testing.T) {
 	}
 }
 
+// A change failed the canary pod's DNS check and was undone, and step Retest repeats the canary. If its pod now cannot
+// even start, the retest must record that problem instead of passing.
 func TestRetestReportsACanaryThatDoesNotStart(t *testing.T) {
 	o := changeAt(nodeops.StepRetest, failedCheck(nodeops.CanaryDNS), pastDeadline)
 	o.Settings.Canary = defaultCanary

@@ -26,7 +26,9 @@ func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) 
 	}
 }
 
-// The manager is down until Talos undoes the change. The change may have stopped a self-hosted manager, but not an external one.
+// The manager stops during a control-plane change in try mode, and is down until Talos undoes the change. If it runs in
+// this cluster, the change may have stopped it, so the change fails, although other nodes keep it. An external manager
+// cannot have been affected, so it retries.
 func TestUnconfirmedControlPlaneChangeFailsWithoutATakeBackUnlessTheManagerIsExternal(t *testing.T) {
 	managerStops := func(l *liveChange) {
 		afterAPIServerRestart(allIsHealthy)(l)
@@ -54,6 +56,8 @@ func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing
 	}
 }
 
+// A config change normally starts a trial, the record from which Ichor can take it back. A phase of a CA rotation must
+// never be taken back, so it starts without one, and leaves the node's earlier trial in place.
 func TestCARotationIsNotRecordedAsAChangeThatCanBeTakenBack(t *testing.T) {
 	work := nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal", Key: "key", ConfigHash: "hash", Impact: nodeops.ImpactLight, Purpose: nodeops.PurposeRotateCA}
 	earlier := nodeops.Trial{Rollout: "earlier", Goal: "earlier"}
@@ -68,7 +72,9 @@ func TestCARotationIsNotRecordedAsAChangeThatCanBeTakenBack(t *testing.T) {
 	check.EqualIn(t, "the node's last rollout", earlier.Rollout, got.History.Trial.Rollout)
 }
 
-// In a revert, the user goes back to an earlier config. In a take-back, Ichor does so after a failed rollout.
+// Urgent work normally applies its config directly (the Revert call). Only the user's revert of network settings goes
+// through Talos' try mode, because it could cut the node off. Ichor's own take-back restores the last good config, and
+// does not. Each case makes one decision at step "from" after the given events, and expects the step "to".
 func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	revert := purpose(nodeops.PurposeUrgentRevert)
 	network := impact(nodeops.ImpactNetwork)
@@ -80,8 +86,9 @@ func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	}.check(t, changeAt)
 }
 
-// An operation yields by ending, or by going to step Revert if its node is drained. Ichor orders a take-back, and the
-// user a revert.
+// A take-back by Ichor or an urgent revert by the user must not wait for the operation that broke the node. That
+// operation ends (idle), or goes straight to step Revert if its node is drained. needsNext sets the work that is
+// waiting. Each case makes one decision at step "from" after the given events, and expects the step "to".
 func TestOperationYieldsToATakeBackOrAnUrgentRevert(t *testing.T) {
 	takeBackIsNext := needsNext(nodeops.PurposeTakeBack)
 	revertIsNext := needsNext(nodeops.PurposeRevert)

@@ -14,7 +14,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// The previous Talos has etcd 3.6, which cannot read 3.7 data. etcd converts the data once all members run 3.7.
+// An upgraded control-plane node never becomes ready. The previous Talos has etcd 3.6, and etcd converts its data to
+// 3.7 once all members run that. Ichor therefore rolls back only if the data cannot have been converted and quorum is
+// safe, and is otherwise stuck. Each case is named for the node's place in the upgrade order and the state of its etcd
+// member.
 func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 	var (
 		oldServer = steps.EtcdVersions{Server: "3.6.12", Storage: "3.6.0"}
@@ -53,8 +56,9 @@ func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
-// The ready timeout is 20 minutes. It shrinks to one minute while etcd keeps exiting, and to five if the API is down
-// for lack of a time sync.
+// An upgraded node normally gets 20 minutes to become ready before Ichor rolls it back. The rollback comes at once if
+// Talos has given up on a service, after one minute if etcd keeps exiting, and after five if the API is down for lack
+// of a time sync. Each case makes one decision at step "from" after the given events, and expects the step "to".
 func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 	givenUp := reports(health.Check{Name: health.CheckKubelet, Problem: "it has failed", GivenUp: true})
 	noTimeSyncFor6m := all(reports(health.Check{Name: health.CheckTime, Problem: "no time"}), ownAndPeerEtcd(down), downtimeAllowed, after(6*time.Minute))
@@ -97,6 +101,8 @@ func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// The user has requested a reboot while an upgrade's installer has failed. When the node then boots, the request must
+// be recorded as handled, so that it causes no second reboot.
 func TestBootAfterAFailedInstallerServesARequestedReboot(t *testing.T) {
 	o := upgradeAt(nodeops.StepReboot, installed, rebooted)
 	o.State.History.InstalledUpgrade.Failed = true

@@ -88,6 +88,9 @@ engines:
 	}
 }
 
+// After a reboot, step Heal waits for Longhorn to rebuild replicas. Large volumes take long, so progress extends the
+// deadline, and the operation is stuck without it. halfCopied has recorded a rebuild at 50%. Each case makes one
+// decision at step "from" after the given events, and expects the step "to".
 func TestOperationWaitsForLonghornPastItsDeadlineOnlyWhileARebuildAdvances(t *testing.T) {
 	halfCopied := all(hadLonghorn, replicaCopiedPercent(50), func(o *steps.Operation) { o.State = steps.Next(*o).State })
 	notStarted := all(hadLonghorn, func(o *steps.Operation) { o.Disruption.Longhorn = longhorn.NewState(&longhorn.Objects{}) })

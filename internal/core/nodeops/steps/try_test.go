@@ -12,8 +12,10 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Try mode lasts 5 minutes. A revert is excused crashes for the first minute, and a change that the user insists on is
-// confirmed halfway.
+// A config in try mode, which lasts 5 minutes, is undone if it causes a crash, leaves the node unhealthy, or has failed
+// on another node. A crash is excused while the pod still has the old config, and for the first minute of a revert. A
+// change that the user insists on is confirmed halfway. Each case makes one decision at step "from" after the given
+// events, and expects the step "to".
 func TestTriedConfigIsUndoneOnlyForItsOwnHarm(t *testing.T) {
 	outdated := reports(health.Check{Name: "kube-apiserver pod", Problem: "it has its previous config", Severity: health.Outdated})
 	revert := purpose(nodeops.PurposeRevert)
@@ -53,7 +55,9 @@ func TestProbeThatKeepsFailingUndoesAChangeUnlessAnotherProblemExplainsIt(t *tes
 	}.check(t, changeAt)
 }
 
-// The node runs its old config unless a case specifies another. A call may take 20 s to arrive.
+// A call may be lost, and Talos undoes an unconfirmed config by itself, so each decision must follow the config that
+// the node reports. That is the old one, unless a case has the change in try mode or persisted. A call may take 20 s to
+// arrive. Each case makes one decision at step "from" after the given events, and expects the step "to".
 func TestLiveChangeFollowsTheConfigThatTheNodeReports(t *testing.T) {
 	bootedFromDisk := func(o *steps.Operation) { o.Node.Persistent = nil }
 

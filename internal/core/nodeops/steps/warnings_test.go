@@ -35,6 +35,8 @@ func TestWorkloadWarningEndsOnRecoveryAndOtherWarningsAfterADay(t *testing.T) {
 	g.Expect(warnings()).To(BeEmpty(), "the node has run with the change for a day")
 }
 
+// A change normally starts with a run of the canary pod. A revert that is probably a fix must not wait for that, and
+// starts at step Apply.
 func TestRevertOfARecentChangeOrOnAnUnhealthyNodeSkipsTheCanary(t *testing.T) {
 	for name, test := range map[string]struct {
 		changedAgo time.Duration

@@ -45,6 +45,9 @@ func losingNodeAgent(work nodeops.Work, outage nodeops.Outage, lasts time.Durati
 	return n
 }
 
+// The CNI's DaemonSet has an outage that begins during the work and lasts for the given time, and the operation waits
+// for it. An outage on this node fails the work if it outlasts the wait, and undoes a config change at once if no pod
+// can start. An outage elsewhere, or a workload that cannot be read, only causes a warning.
 func TestOperationAwaitsAWorkloadThatWasAvailableAndFailsOnlyIfItIsDownOnTheNode(t *testing.T) {
 	const notBack, undone = "DaemonSet kube-system/cni is not available: it fails", "failed to apply the change: " + cniIsDown
 
@@ -85,6 +88,8 @@ func TestOperationAwaitsAWorkloadThatWasAvailableAndFailsOnlyIfItIsDownOnTheNode
 	}
 }
 
+// A change is undone because the CNI's pod cannot start on the node. Ichor then waits for that pod and records the
+// result (Retest), which tells the user whether the undo helped. lasts is the length of the outage.
 func TestFailedWorkloadCheckIsRepeatedAfterTheUndoUntilItPassesOrTimesOut(t *testing.T) {
 	for name, test := range map[string]struct {
 		lasts, waitsAtLeast time.Duration
@@ -132,8 +137,9 @@ func TestFailedProbeIsRepeatedWithThePreviousConfig(t *testing.T) {
 	}
 }
 
-// The first run precedes the change, the next three fail it, and the others follow the take-back. Only the failed check
-// counts in those.
+// A change fails the canary pod's DNS check and is taken back. The canary then runs again, and Retest records whether
+// that check, and no other, passes now. In each list of runs, the first precedes the change, the next three fail it,
+// and the others follow the take-back. The last run repeats.
 func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
 	for want, runs := range map[nodeops.Retest][]canaryRun{
 		{Passed: true}:         {passes, fails("dns"), fails("dns"), fails("dns"), fails("dns"), fails("dns"), fails("log")},

@@ -105,6 +105,10 @@ func topology(name string, replicas *int32) edit {
 	}
 }
 
+// While a control-plane upgrade waits, by default for a maintenance window, Cluster API's preflight checks stop workers
+// from being replaced or scaled. Ichor skips those checks for MachineSets that would start no part of the upgrade, and
+// warns where it cannot. In skip, true adds the annotation to a MachineSet and false removes it. replicas is what Ichor
+// sets for a topology's MachineDeployment, or 0.
 func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 	t.Parallel()
 

@@ -13,8 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// Talos 1.12 supports Kubernetes 1.30 to 1.35, 1.13 supports 1.31 to 1.36, and 1.14 supports 1.32 to 1.37. A hop is the
-// built-in release of its minor.
+// An upgrade over several minors becomes a sequence of hops, each of which leaves a supported pair of versions, or else
+// ends as blocked. Talos 1.12 supports Kubernetes 1.30 to 1.35, 1.13 supports 1.31 to 1.36, and 1.14 supports 1.32 to
+// 1.37. By default, a hop uses the patch release that Ichor has built in for its minor.
 func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 	recent := nodeopstest.Versions("v1.12.11", "v1.35.4")
 	old := nodeopstest.Versions("v1.12.11", "v1.30.4")
@@ -86,7 +87,8 @@ func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
 	g.Expect(j.Spec.Version).To(Equal("v1.37.0"), "the spec itself is unchanged")
 }
 
-// The etcd of Talos v1.13.0 is too old to run beside that of v1.14.1, so the path has a hop at v1.13.12.
+// The etcd of Talos v1.13.0 is too old to run beside that of v1.14.1, so control-plane nodes first upgrade to v1.13.12.
+// A worker runs no etcd, and only waits for that hop. TalosFor returns a node's next release, and whether it must wait.
 func TestOnlyControlPlaneNodesGetThePatchReleaseForTheirEtcd(t *testing.T) {
 	g := NewWithT(t)
 	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.13.0", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.35.4"))
