@@ -9,6 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// With an empty cache, Path must use an etcd in KUBEBUILDER_ASSETS instead of building one, but only if it has the
+// pinned version.
 func TestInstalledToolOfThePinnedVersionIsUsed(t *testing.T) {
 	etcd, err := Path(t.Context(), Etcd)
 	check.NoError(t, err)

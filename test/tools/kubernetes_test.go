@@ -69,6 +69,9 @@ func linkedVersions(t *testing.T, b *Builder) binaries {
 	return versions
 }
 
+// Compiling Kubernetes takes minutes, so the builder prefers installed binaries of one supported version, and then
+// conda-forge's. path lists the fake binaries in each PATH directory, and micromamba is the script of a fake installer.
+// want has the versions that must be chosen, and is empty if they must be compiled.
 func TestKubernetesIsCompiledOnlyIfNoSupportedBuildIsAtHand(t *testing.T) {
 	const supported, newer, tooOld, fromConda = "v1.33.0", "v1.35.2", "v1.32.9", "v1.34.3"
 
@@ -137,6 +140,8 @@ func TestCondaForgeIsTheOnlyChannelAndIsContactedOnce(t *testing.T) {
 	check.Contains(t, string(arguments), "--override-channels --channel conda-forge ")
 }
 
+// The builder first links an installed Kubernetes. Once the cache has a build of the pinned version, the links must
+// switch to that.
 func TestCachedPinnedKubernetesReplacesAnEarlierChoice(t *testing.T) {
 	b, _ := builderOn(t, allOf("v1.34.3").install(t))
 	check.Equal(t, allOf("v1.34.3"), linkedVersions(t, b))
@@ -151,6 +156,8 @@ func TestCachedPinnedKubernetesReplacesAnEarlierChoice(t *testing.T) {
 	check.Equal(t, pinned, linkedVersions(t, b))
 }
 
+// The oldest Kubernetes that the test tools accept must be the oldest that the managers support, or tests could run on
+// a version that the managers reject.
 func TestOldestKubernetesIsThatOfTheManagers(t *testing.T) {
 	check.Equal(t, launch.OldestKubernetes, fmt.Sprintf("1.%d", oldestKubernetesMinor))
 }

@@ -66,6 +66,7 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 		w.Expect(secret.UID).To(Equal(first.UID), "changed in place")
 	}
 
+	// A patch, a referenced Secret, the TalosClusterConfig and the pool's version are each an input.
 	w.create(patchYAML)
 	becomes("vm.max_map_count")
 	w.Eventually(w.events("pool")).Should(ContainElement("DataSecretUpdated"))

@@ -130,6 +130,8 @@ func TestPatchCreatedRightBeforeItsMachineIsApplied(t *testing.T) {
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(HaveField("Name", "sysctls")))
 }
 
+// A first render lists the patches from the API server, because the cache may be stale. Renders that overlap must share
+// such a list, so 12 Machines may cause at most 6 lists, and each must still get the patch.
 func TestConcurrentRendersShareALiveListOfPatches(t *testing.T) {
 	const many = 12
 
@@ -248,6 +250,8 @@ func TestBundleReplacedDuringARenderIsNotUsed(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
+// The cluster has no TalosClusterConfig, so the Talos version is unknown and the render fails. Further reconciles with
+// the same error must not log it again.
 func TestErrorIsLoggedOnceAcrossReconciles(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
@@ -268,7 +272,8 @@ const sharedSecretYAML = clusterConfigYAML + `
   - {host: b.example.com, username: puller, authSecretRef: {name: registry}}
 `
 
-// A reconcile reads no object twice, and a user's bundle is read once for all machines.
+// The test counts the manager's GET requests for each Secret. The first machine costs one read each of the registry's
+// Secret and the user's secrets bundle ("mine"). A second machine costs only one more read of the registry's Secret.
 func TestReconcileReadsEachSecretFromTheAPIServerAtMostOnce(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})

@@ -60,9 +60,9 @@ func TestSecretRejectedByAPolicyIsReported(t *testing.T) {
 	t.Parallel()
 
 	tests := map[string]struct{ message, want string }{
-		"words":                             {`"give it a team, says the policy"`, "give it a team, says the policy"},
-		"message quotes the config":         {`"no good: " + string(object.data.value)`, "no good: "},
-		"message quotes part of the config": {`"no good: " + (size(object.data.value) > 200 ? string(object.data.value).substring(100, 140) : "")`, "no good"},
+		"words":                             {message: `"give it a team, says the policy"`, want: "give it a team, says the policy"},
+		"message quotes the config":         {message: `"no good: " + string(object.data.value)`, want: "no good: "},
+		"message quotes part of the config": {message: `"no good: " + (size(object.data.value) > 200 ? string(object.data.value).substring(100, 140) : "")`, want: "no good"},
 	}
 
 	for name, test := range tests {
@@ -134,8 +134,8 @@ func TestSecretRejectedByAWebhookIsReported(t *testing.T) {
 	t.Parallel()
 
 	for name, at := range map[string]struct{ secret, conditionType string }{
-		"the machine's Secret": {"w-1", dataSecret},
-		"the cluster's Secret": {"c-ca", bundleOK},
+		"the machine's Secret": {secret: "w-1", conditionType: dataSecret},
+		"the cluster's Secret": {secret: "c-ca", conditionType: bundleOK},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

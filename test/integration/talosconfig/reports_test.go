@@ -184,8 +184,9 @@ func TestPausedObjectsUpdateObservedGenerationAndResume(t *testing.T) {
 	w.patchReports("sysctls", "Paused", "False", "NotPaused")
 }
 
-// The clusterctl move label is set once, but not while the Cluster is paused or without RBAC permission. The manager
-// does not fight other controllers over it.
+// Ichor labels the objects that a patch references, so that clusterctl move includes them. It does so only once, to
+// avoid fighting another controller, and not while the Cluster is paused. The patch's Movable condition reports why a
+// label is missing, including a lack of RBAC permission.
 func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	w := newCluster(t)
 
@@ -226,6 +227,8 @@ func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	w.Expect(occurrences(traffic.in(w.namespace), "PATCH secrets/wireguard")).To(Equal(1))
 }
 
+// A patch is valid only while its machines' configs render. The test changes a machine's recorded contract to one that
+// does not support its kernel arguments, which the patch's status must then report.
 func TestPatchIsRevalidatedWhenAMachinesConfigContractChanges(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)

@@ -41,7 +41,9 @@ func (l lagged) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// With a stale cache, the reconciler could see the patch's previous status and wrongly conclude that there is nothing to write.
+// The manager's cache of patches lags (patchLag) while the number of nodes that run the patch goes to 1, to 0 and back.
+// The reconciler may then see an old status that equals the new one, and must write it anyway. w.runs records which
+// generation of the patch a node runs, and w.counts waits for the selected and applied machines.
 func TestStaleCacheDoesNotHideAPatchStatusChange(t *testing.T) {
 	w := newWorldAlone(t)
 	w.bundle()

@@ -218,7 +218,9 @@ func (w *world) fits(name string) {
 	}).Should(Succeed())
 }
 
-// The MachinePool's data Secret eventually includes the changed input, and the status identifies the stored config.
+// One edit triggers a render of a MachinePool's config, and a second edit arrives in the middle of that render, just
+// before the manager reads the Secret "wireguard". The data Secret must eventually have both, and the status must have
+// its hash (w.fits).
 func TestPoolPicksUpInputsThatChangeDuringARender(t *testing.T) {
 	w := newCluster(t)
 	w.create(unreported(tunnelYAML))

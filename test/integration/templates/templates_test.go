@@ -99,6 +99,9 @@ func TestCloudTemplatesKeepPodsFromTheUserData(t *testing.T) {
 	}
 }
 
+// Hetzner machines have public addresses, so the template's firewall opens only the Kubernetes API, the Talos API and
+// the NodePorts to everyone. Other ports are open only to the private network (10.0.0.0/24) and to pods. The kubelet,
+// etcd and Flannel must use that private network.
 func TestHetznerNodesAdmitOnlyTheirPrivateNetworkExceptOnPublicPorts(t *testing.T) {
 	for _, first := range version.Minors() {
 		g := NewWithT(t)

@@ -25,7 +25,9 @@ var classes = map[string]string{
 	"sim/cluster-template-topology.yaml":     "sim/clusterclass-ichor.yaml",
 }
 
-// Nothing else changes, so Cluster API has no reason to replace a Machine.
+// In each shipped ClusterClass, these variables must reach the control plane's nodeOperations and change nothing else,
+// so that Cluster API has no reason to replace a Machine. expand computes a topology's objects, and takeNodeOperations
+// removes that field from them and returns it.
 func TestOperationVariablesChangeOnlyNodeOperations(t *testing.T) {
 	const (
 		windows = `"windows": [{"name": "saturday", "cron": "0 4 * * 6", "durationMinutes": 240, "timeZone": "Europe/Berlin"}]`

@@ -25,6 +25,8 @@ const (
 	demoPassword = "correct-horse-battery-staple"
 )
 
+// The web UI serves the demo's manifests from files, without a cluster. Each subtest performs one task in Chromium and
+// has its own assertions. No response may have contained a password.
 func TestBrowserTracesAndPreviewsConfigsFromFiles(t *testing.T) {
 	findChromium(t)
 
@@ -194,6 +196,8 @@ func pastePatch(b *browser) {
 	b.Expect(b.eval(`document.querySelector("[data-copy]").checkVisibility()`)).To(Equal("false"), "an outdated preview cannot be copied")
 }
 
+// A link in the preview of a patch must open in a new tab, so that the original page keeps the patch that the user
+// typed and its result.
 func TestInputSurvivesALookAtAnotherPage(t *testing.T) {
 	findChromium(t)
 

@@ -55,7 +55,8 @@ type world struct {
 	cluster string
 }
 
-// The subtests share one cluster and run in order.
+// The web UI runs against one simulated cluster. Its steps run in order, and each checks what the pages show in the
+// situation that it names. At the end, no response may have contained one of the cluster's secrets.
 func TestUIFollowsALiveClusterAndReportsFailures(t *testing.T) {
 	w := newWorld(t)
 

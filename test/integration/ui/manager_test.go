@@ -21,7 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/webui"
 )
 
-// The test acts as the manager of a Cluster that has no TalosControlPlane: it publishes the plan and renews the Lease.
+// A stored plan can be outdated, so the UI shows a green "Up to date" only while the nodes are healthy, the API server
+// responds and a manager holds its Lease. The test acts as that manager, and the UI has only the documented RBAC roles.
+// b.sees waits until the selected elements show a text.
 func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	findChromium(t)
 
@@ -67,6 +69,7 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	publish("")
 	b.sees("#summary .ok, #nodes .ok, #summary [data-notice]", "^Up to date Up to date$")
 
+	// While the connection to the API server is silent, the page is marked stale and nothing is green.
 	func() {
 		cable.silence.Lock()
 		defer cable.silence.Unlock()
@@ -84,6 +87,7 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 
 	b.sees("#summary .ok, #nodes .ok, #summary [data-notice]", "^Up to date Up to date$")
 
+	// The manager's Lease expires.
 	lease.Spec.RenewTime.Time = time.Now().Add(-time.Hour)
 	w.Expect(w.Client.Update(w.Ctx, lease)).To(Succeed())
 	b.sees("#summary .bad, #nodes .status", "^No manager Unknown$")

@@ -61,6 +61,9 @@ func (s *scenario) addressed(workers int) map[string]string {
 	return allocated
 }
 
+// Each worker claims a static address from an IPAM pool, which a patch puts into its config. Workers must keep their
+// addresses while the MachineDeployment scales, and deleting the cluster must release all. s.addressed allocates
+// addresses until that many workers have one, and returns them by claim.
 func TestMachineDeploymentScalesWithAddressesFromAPool(t *testing.T) {
 	s := parallel(t)
 	few := tier.Pick(1, 2)

@@ -19,7 +19,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// A backup of the management cluster is restored for a test, while the real management cluster keeps running.
+// A backup from before a patch is restored into a second management cluster as a drill, while the real one keeps
+// running. The copy must report that another manager holds the cluster. Even when the copy is deleted, it must neither
+// shut down, reset or reconfigure the node, nor make the live manager pause.
 func TestByDefaultARestoredBackupLeavesTheClusterToItsLiveManager(t *testing.T) {
 	there := secondStage(t)
 	s := newScenario(t)

@@ -37,6 +37,7 @@ func TestManagerThatHasLostItsClusterChangesNoNodeUntilItTakesOver(t *testing.T)
 	s.Eventually(func() string { return string(node.Config()) }).Should(ContainSubstring("vm.max_map_count"))
 
 	// Retained hosts can then be adopted without a take-over.
+	// The hook keeps the node running, so that the record can still be read.
 	s.Annotate(&clusterv1.Machine{}, s.Settled(1)[0].Name, clusterv1.PreTerminateDeleteHookAnnotationPrefix+"/test", "")
 	s.StartDeletion(&clusterv1.Cluster{}, play.Cluster)
 	s.Eventually(s.holding).Should(HaveField("Released", true))

@@ -15,6 +15,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// Without -f, these commands read their objects from the management cluster. render must then print the Machine's
+// actual config, and missing RBAC permissions must be named. The first argument of run is the expected exit code.
 func TestRenderExplainValidateAndImagesCommandsWorkOnALiveCluster(t *testing.T) {
 	tier.OnlyReal(t)
 

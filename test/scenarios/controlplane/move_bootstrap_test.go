@@ -38,6 +38,9 @@ const (
 	movedKey      = "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="
 )
 
+// The real clusterctl moves a cluster with an object of every kind to a second management cluster. Its objects
+// (fingerprints), Machines, pool instances and addresses must arrive unchanged, and nothing may stay behind.
+//
 // contract: status is rebuilt after a move; neither bootstrap data nor cluster secrets are regenerated.
 // contract: everything that belongs to a cluster moves with it, and nothing is done while it is paused.
 func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {

@@ -45,15 +45,15 @@ func TestMoveWithAnUnreachableNodeDoesNotBootstrapAgain(t *testing.T) {
 		// reason is the plan's reason while the first machine's node is unreachable.
 		reason string
 	}{
-		"by clusterctl, its Talos API is unreachable": {1, unreachable, (*scenario).Move, controlplanev1.PlanMachineUnhealthyReason},
+		"by clusterctl, its Talos API is unreachable": {replicas: 1, away: unreachable, bring: (*scenario).Move, reason: controlplanev1.PlanMachineUnhealthyReason},
 		"from a backup, it is off": {
-			1, off, func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp()) }, controlplanev1.PlanWaitingForMachineReason,
+			replicas: 1, away: off, bring: func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp()) }, reason: controlplanev1.PlanWaitingForMachineReason,
 		},
 		"from a backup without records, it is off": {
-			1, off, func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp().withoutRecords()) }, controlplanev1.PlanWaitingForMachineReason,
+			replicas: 1, away: off, bring: func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp().withoutRecords()) }, reason: controlplanev1.PlanWaitingForMachineReason,
 		},
 		"from a backup without records, one of three is off": {
-			3, off, func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp().withoutRecords()) }, controlplanev1.PlanMachineUnhealthyReason,
+			replicas: 3, away: off, bring: func(s *scenario, to *stage.Stage) { s.restore(to, s.backUp().withoutRecords()) }, reason: controlplanev1.PlanMachineUnhealthyReason,
 		},
 	}
 

@@ -27,6 +27,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// A GitOps tool deletes a cluster with etcd snapshots in S3, and applies its manifests again (pruneAndApply). Ichor has
+// kept the secrets bundle, creates no Machine, and prints two choices. Its commands restore the old cluster from the
+// bucket, and deleting the named Secrets starts a new one. paste runs the command in a message.
 func TestPrunedClusterReturnsFromItsBucketAndANewOneLeavesItsSnapshots(t *testing.T) {
 	tier.OnlyReal(t)
 

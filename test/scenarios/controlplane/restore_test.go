@@ -24,7 +24,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// The restored control plane then scales down, so that this test also has members join and leave a real etcd.
+// Restoring a healthy cluster needs a one-time confirmation, replaces every control-plane Machine, and can be resumed
+// after an interruption. A ConfigMap from before the snapshot must then exist, and a later one only in the saved copy
+// of the discarded data. The final scale-down also covers members leaving a real etcd.
 func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	tier.OnlyReal(t)
 

@@ -103,7 +103,8 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// The cluster then serves to show that the invariants can fail on real servers.
+// The control plane must become healthy at each size, with real etcd members and API servers. Finally, the test
+// violates each invariant on purpose, to show that those checks can fail on real servers too.
 func TestControlPlaneScalesUpAndDownOnRealEtcd(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestRunningClusterIsRolledBackToAnEtcdSnapshot, and breaks the invariants in memory.
 	tier.OnlyReal(t)
@@ -173,6 +174,9 @@ func TestTemplateChangesPropagateWithoutARollout(t *testing.T) {
 	s.DeleteCluster()
 }
 
+// Each case leaves the control plane waiting for something that never comes. The plan must report the right reason, and
+// deleting the Cluster must still remove everything.
+//
 // contract: a control plane can be deleted from any state.
 func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 	t.Parallel()

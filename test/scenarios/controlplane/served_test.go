@@ -64,8 +64,9 @@ func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 	moved.DeleteCluster()
 }
 
-// With secretsRef, the secrets are copied only for the first Machine, so no probe precedes it. Its node joins the
-// running etcd by itself.
+// A backup without Machines is restored while the original control plane still runs. With secretsRef, Ichor has no
+// credentials before the first Machine, so it cannot detect that and creates one. Its node joins the running etcd by
+// itself. Ichor must not bootstrap again, and must wait because the original member has no Machine.
 func TestFirstMachineBesideARunningControlPlaneJoinsItsEtcd(t *testing.T) {
 	there := secondStage(t)
 	s := newScenario(t)

@@ -12,7 +12,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// After its Cluster was force-deleted, the control plane's deletion proceeds as far as Cluster API allows.
+// Cluster API cannot finish deleting Machines whose Cluster was force-deleted. The control plane must remove its own
+// hooks and advise recreating the Cluster, after which the deletion completes.
 func TestMissingClusterIsReportedDuringDeletion(t *testing.T) {
 	s := parallel(t, clusterOf(infrav1.FidelityLight, 1))
 	s.bootstrappedOnce()

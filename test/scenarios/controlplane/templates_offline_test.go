@@ -22,6 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
+// For every shipped template, the output of the real "clusterctl generate cluster" is piped into Ichor's offline
+// commands. They must accept it as it is, and find one control-plane and one worker config with the requested
+// Kubernetes version, ladder[2].
 func TestEveryTemplateRendersAndExplainsStraightFromClusterctl(t *testing.T) {
 	tier.OnlyReal(t)
 

@@ -48,10 +48,15 @@ func (e *env) destroy(name string) {
 	e.Eventually(func() error { return client.IgnoreNotFound(e.Workload().Delete(e.Ctx, storagetest.Node(name))) }).Should(Succeed())
 }
 
+// Ceph does not respond, which would normally block the deletion of a node with an OSD. A machine that has been
+// destroyed has no data left to protect, so a MachineHealthCheck must be able to replace it. withCeph takes the numbers
+// of control-plane nodes and workers, and returns the nodes with an OSD.
 func TestDestroyedCephNodeIsReplacedWithoutTheUser(t *testing.T) {
 	t.Parallel()
 
-	for name, size := range map[string]struct{ controlPlanes, workers int }{"worker": {1, 3}, "control plane": {3, 0}} {
+	for name, size := range map[string]struct{ controlPlanes, workers int }{
+		"worker": {controlPlanes: 1, workers: 3}, "control plane": {controlPlanes: 3},
+	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEnv(t)
 			lost := e.withCeph(size.controlPlanes, size.workers)[0]

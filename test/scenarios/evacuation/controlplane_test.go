@@ -12,7 +12,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// Three control-plane nodes hold all three replicas of a volume. The cluster has no TalosStorage.
+// Three control-plane nodes hold all three replicas of a Longhorn volume, and the cluster has no TalosStorage. The
+// volume must stay readable while Machines are replaced. A rollout without surge must wait, because a replica would
+// have no node to move to.
 func TestControlPlaneDeletionAndRolloutKeepVolumesReadable(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -69,7 +69,9 @@ func (e *env) nodeStates(names ...string) map[string]string {
 	return states
 }
 
-// Nothing but the TalosStorage of the Longhorn workers asks for any protection.
+// Workers hold a local volume, a Ceph OSD and single Longhorn replicas, and only the last have a TalosStorage. Their
+// deletions must stay blocked by default, even if the objects are replaced, the settings are deleted, or a deletion is
+// made in the foreground. held checks that each deletion reports its obstacle, and that no node has changed.
 func TestLeavingSomethingOutLosesNoData(t *testing.T) {
 	tier.AlsoReal(t)
 
@@ -173,7 +175,9 @@ func TestLeavingSomethingOutLosesNoData(t *testing.T) {
 	})
 }
 
-// As after adopt or migrate, the cluster has no TalosStorage, and its node operations are not activated.
+// As after adopt or migrate, the cluster has no TalosStorage, and its node operations are not activated. Deleting the
+// worker with a volume's only replica must still wait until that has moved. A foreground deletion, which would bypass
+// the hooks, is rejected.
 func TestLonghornIsProtectedBeforeNodeOperationsAreActivated(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -43,6 +43,9 @@ func (e *env) serveEngines(served string) {
 		client.RawPatch(types.JSONPatchType, []byte(`[{"op":"replace","path":"/spec/versions/0/served","value":`+served+`}]`))))
 }
 
+// Each of three workers holds the only replica of a volume, which must move before its Machine is deleted. Each step
+// delays that in another way. e.evacuation waits for the status, reason and message of the Machine's condition, and
+// e.untouched checks that no eviction is requested for the node.
 func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 	tier.OnlyLong(t) // CI has the story of the same name.
 

@@ -30,7 +30,9 @@ func (e *env) createVolumes(user string, w []string) {
 		volume("shared", w[0], w[2]).Shared().AttachedTo(user), volume("detached", w[0])))
 }
 
-// This is the scenario of make test on real servers: bootstrap data, an upgrade, scaling and an evacuation.
+// A scale-down must move a worker's Longhorn replicas before its Machine is deleted, and change nothing while a
+// strict-local volume makes that impossible. As the scenario that make test runs on real servers, it also covers the
+// TalosStorage's status and an upgrade. e.finish checks that no volume lost data.
 func TestScaleDownEvacuatesReplicas(t *testing.T) {
 	tier.AlsoReal(t)
 
@@ -87,6 +89,8 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 	e.finish()
 }
 
+// A MachineDeployment replaces all its workers, which hold Longhorn replicas. No Machine may be deleted while Longhorn
+// cannot be read (serveEngines). e.finish checks that no volume lost data.
 func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -112,8 +116,9 @@ func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	e.finish()
 }
 
-// Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered
-// the replacement's node.
+// In a rollout without surge, Cluster API deletes the next Machine as soon as a replacement is available, which is
+// before Longhorn has registered the replacement's node. That deletion must wait, so that the volume keeps two of its
+// three replicas.
 func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -194,7 +199,9 @@ func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 	e.finish()
 }
 
-// The cluster autoscaler drains a node before it deletes the Machine. This cluster also has no TalosControlPlane.
+// The cluster autoscaler drains a node before it deletes the Machine, which stops Longhorn's instance manager there. w1
+// can still be deleted, because its volumes have other replicas. w2 holds an only replica, so its deletion is blocked
+// until it is uncordoned. The cluster has no TalosControlPlane, which this must not depend on.
 func TestNodeDrainedBeforeDeletionIsEvacuated(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -171,11 +171,18 @@ func (r *running) upgrade(version string) {
 	r.UpToDate(len(r.nodes))
 }
 
+// Each cluster was created with talosctl for a Talos minor, and runs the release "from". adopt writes its manifests,
+// and applying them (takeOver) must leave every node unchanged with no work pending. Ichor must then be able to upgrade
+// it.
 func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	shapes := []struct {
 		from, to                      string
 		minor, controlPlanes, workers int
-	}{{"v1.12.11", "v1.13.9", 12, 1, 0}, {"v1.14.0", nextTalos, 14, 1, 1}, {"v1.13.9", nextTalos, 13, 3, 5}}
+	}{
+		{from: "v1.12.11", to: "v1.13.9", minor: 12, controlPlanes: 1},
+		{from: "v1.14.0", to: nextTalos, minor: 14, controlPlanes: 1, workers: 1},
+		{from: "v1.13.9", to: nextTalos, minor: 13, controlPlanes: 3, workers: 5},
+	}
 
 	// For Talos 1.13, CI has TestOneVersionEditUpgradesAllAdoptedNodes.
 	for _, shape := range tier.Pick(shapes[:2], shapes) {
@@ -190,7 +197,8 @@ func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 	}
 }
 
-// One edit upgrades Kubernetes, and another one Talos.
+// Ichor adopts a cluster that talosctl created for Talos 1.13, with one control-plane node. Editing the control plane's
+// version must then upgrade Kubernetes on the workers too, and one more edit must upgrade Talos everywhere.
 func TestOneVersionEditUpgradesAllAdoptedNodes(t *testing.T) {
 	t.Parallel()
 
@@ -232,22 +240,25 @@ func (r *running) failsUnlessItReadsEveryNode() {
 	r.nodes[firstWorker].SetFaults(talossim.Faults{})
 }
 
-// The manifests of an adoption are applied piece by piece. Each call of holds applies some files, and expects the plan
-// to name what is still missing and the number of Machines to stay as given: Ichor must create none by itself.
+// A running cluster with three control-plane nodes and a worker is adopted, and the manifests that adopt wrote are
+// applied piece by piece. Until all are there, the plan must name what is missing, and Ichor must create no Machine by
+// itself. takeOver finally applies everything, and checks that no node was changed.
 func TestAdoptionNeedsEveryNodeAndItsManifestsApplyInAnyOrder(t *testing.T) {
 	t.Parallel()
 
-	r := newRunning(t, infrav1.FidelityInMemory, "v1.13.9", 13, 3, 1)
+	const talosMinor, controlPlanes, workers = 13, 3, 1
+
+	r := newRunning(t, infrav1.FidelityInMemory, "v1.13.9", talosMinor, controlPlanes, workers)
 	r.Step("adopt fails unless it can read every node", r.failsUnlessItReadsEveryNode)
 	r.writeManifests()
 
-	holds := func(machines int, reason string, files ...string) {
+	applyAndExpectToWait := func(wantMachines int, wantMessage string, files ...string) {
 		for _, file := range files {
 			r.Apply(file)
 		}
 
-		r.Plans(controlplanev1.PlanAdoptionIncompleteReason, reason)
-		r.Consistently(func() []clusterv1.Machine { return scenario.List(r, &clusterv1.MachineList{}).Items }, scenario.Quiet).Should(HaveLen(machines))
+		r.Plans(controlplanev1.PlanAdoptionIncompleteReason, wantMessage)
+		r.Consistently(func() []clusterv1.Machine { return scenario.List(r, &clusterv1.MachineList{}).Items }, scenario.Quiet).Should(HaveLen(wantMachines))
 	}
 
 	in := func(name string) string { return filepath.Join(r.folder, name) }
@@ -256,18 +267,24 @@ func TestAdoptionNeedsEveryNodeAndItsManifestsApplyInAnyOrder(t *testing.T) {
 	r.Expect(err).NotTo(HaveOccurred())
 
 	// Write a file with only two of the Machines. Each Machine takes three YAML documents.
-	two := filepath.Join(r.T.TempDir(), "two.yaml")
-	r.Expect(os.WriteFile(two, []byte(strings.Join(strings.Split(string(all), "---\n")[:6], "---\n")), 0o600)).To(Succeed())
+	twoMachines := filepath.Join(r.T.TempDir(), "two.yaml")
+	r.Expect(os.WriteFile(twoMachines, []byte(strings.Join(strings.Split(string(all), "---\n")[:6], "---\n")), 0o600)).To(Succeed())
 
-	holds(0, "", in("cluster.yaml"))
-	holds(3, "c-secrets-bundle", in("host-c-worker-1.yaml"), two)
-	holds(3, "has not responded", r.secrets)
-	holds(3, "has no Machine; create one", in("host-c-cp-1.yaml"), in("host-c-cp-2.yaml"), in("host-c-cp-3.yaml"))
+	// Only the Cluster and its control plane exist.
+	applyAndExpectToWait(0, "", in("cluster.yaml"))
+	// The worker and two control-plane Machines follow, but the Secrets are missing.
+	applyAndExpectToWait(3, "c-secrets-bundle", in("host-c-worker-1.yaml"), twoMachines)
+	// Without their TalosHosts, the control-plane nodes cannot be reached.
+	applyAndExpectToWait(3, "has not responded", r.secrets)
+	// Now etcd can be read, and its third member has no Machine.
+	applyAndExpectToWait(3, "has no Machine; create one", in("host-c-cp-1.yaml"), in("host-c-cp-2.yaml"), in("host-c-cp-3.yaml"))
 
-	r.takeOver(3)
+	r.takeOver(controlPlanes)
 }
 
-// The test is not parallel, because two sets of managers and servers use both cores of a small host.
+// A cluster with one control-plane node and two workers, whose configs talosctl generated for Talos 1.8, runs Ichor
+// itself and is adopted. Config changes and scaling must work, and export must then write everything needed to manage
+// it without Ichor. The test is not parallel, because two sets of managers and servers use both cores of a small host.
 func TestAdoptedClusterManagesItselfAndCanStopUsingIchor(t *testing.T) {
 	tier.OnlyReal(t)
 

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// The TalosStorage's selector matches a USB disk that holds data, which Talos would overwrite. The host must get no
+// config until the Machine's annotation names that disk's serial number.
 func TestNewHostKeepsADiskWithDataUntilTheUserNamesIt(t *testing.T) {
 	t.Parallel()
 

@@ -22,8 +22,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// A retained host keeps its data, and only the bundle gives access to it, or can reset it with the command that its
-// message prints.
+// When a Cluster is deleted, its hosts are retained with their data, and only the cluster's credentials can access or
+// reset them. Those Secrets (LastingNames) must therefore outlive the Cluster until the last host is wiped, with either
+// kind of deletion.
 func TestByDefaultTheCredentialsOfARetainedHostOutliveItsCluster(t *testing.T) {
 	t.Parallel()
 

@@ -24,6 +24,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// Two of three etcd members die, and the cluster is restored from the survivor. If the two return, they have the old
+// quorum and would serve a second cluster. Ichor must shut them down without erasing them, until the user runs the
+// printed command. paste runs the last command in a message.
 func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
 	tier.OnlyReal(t)
 	t.Parallel()

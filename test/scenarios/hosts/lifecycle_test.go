@@ -44,7 +44,9 @@ var (
 	bootStick  = talossim.Disk{Name: "sdb", Size: 16 << 30, Transport: "usb", ISO: true}
 )
 
-// The test is not parallel, because the API servers and a second set of managers use both cores of a small host.
+// The manifests that init writes for plain machines must validate, and yield a cluster with Longhorn's disks from one
+// config per host. The cluster then goes through the named steps, and finally takes over its own management. The test
+// is not parallel, because the API servers and a second set of managers use both cores of a small host.
 func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	tier.OnlyReal(t)
 
@@ -210,6 +212,8 @@ func TestClusterTemplateYieldsAWorkingClusterOnHosts(t *testing.T) {
 	l.Available()
 }
 
+// For a single machine, init needs only its address. The resulting cluster must come up, with Talos installed on the
+// machine's only disk, /dev/vda.
 func TestInitCreatesASingleHostClusterWithoutTheEndpointFlag(t *testing.T) {
 	t.Parallel()
 
@@ -222,6 +226,8 @@ func TestInitCreatesASingleHostClusterWithoutTheEndpointFlag(t *testing.T) {
 	l.Expect(string(node.Config())).To(ContainSubstring(`disk.dev_path == "/dev/vda"`))
 }
 
+// The host boots Talos v1.12.11, which cannot read the config of a newer minor. init must therefore stay on 1.12, and
+// choose the patch release that Ichor recommends for it, v1.12.12.
 func TestHostBootedFromAnOlderTalosIsProvisionedWithTheBestReleaseOfThatMinor(t *testing.T) {
 	t.Parallel()
 

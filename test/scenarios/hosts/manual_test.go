@@ -49,7 +49,8 @@ var (
 	clusterName  = regexp.MustCompile(`\b` + cluster + `\b`)
 )
 
-// With -update, the test writes the statuses into the pages.
+// The test creates a cluster from the example manifests in docs/kinds. Each object's real status, with generated names
+// replaced, must equal the status block on its page. With -update, the test writes the statuses into the pages.
 func TestExamplesOfTheKindsReachTheStatusesThatTheirPagesShow(t *testing.T) {
 	t.Parallel()
 

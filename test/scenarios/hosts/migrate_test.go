@@ -282,6 +282,9 @@ func (o *old) finish(controlPlanes int) {
 	o.Expect(o.Client.Get(o.Ctx, o.Key(cluster+"-kubeconfig"), &corev1.Secret{})).To(Succeed())
 }
 
+// A cluster with three control-plane nodes and one worker, created by Sidero Labs' providers for Talos 1.13, is
+// migrated to Ichor. A worker that is added afterward must get its own hostname and the settings of the old patches,
+// such as the registry password.
 func TestAMigratedClusterGetsNewMachinesFromIchor(t *testing.T) {
 	t.Parallel()
 
@@ -297,6 +300,9 @@ func TestAMigratedClusterGetsNewMachinesFromIchor(t *testing.T) {
 	o.Expect(string(o.Node(added[0]).Config())).To(And(ContainSubstring("hostname: "+added[0]), ContainSubstring(talosctl.RegistryPassword)))
 }
 
+// With generateType none, Sidero Labs' provider uses complete configs from the user and stores no secrets bundle. The
+// migration must rebuild one from those configs. o.finish checks that Ichor then manages the cluster without having
+// changed a node.
 func TestMigrationRebuildsTheSecretsBundleFromUserSuppliedConfigs(t *testing.T) {
 	tier.AlsoReal(t)
 	t.Parallel()

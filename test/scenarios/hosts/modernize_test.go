@@ -13,6 +13,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// An adopted cluster runs Talos 1.14 with configs that were generated for 1.11. modernize rewrites its manifests to use
+// the documents of 1.14. Applying them must bring those documents to both nodes, keep their hostnames and mounts, and
+// reboot neither.
 func TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot(t *testing.T) {
 	tier.AlsoReal(t)
 	t.Parallel()

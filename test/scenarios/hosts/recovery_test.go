@@ -25,7 +25,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The test follows "Recover from Git" in docs/how-to/etcd-backup.md.
+// After the loss of the control plane and all management objects, the manifests, the secrets bundle and an etcd
+// snapshot must bring the cluster back. The surviving worker must rejoin without a reboot or a new config. The test
+// follows "Recover from Git" in docs/how-to/etcd-backup.md.
 func TestManifestsBundleAndSnapshotBringALostClusterBack(t *testing.T) {
 	tier.OnlyReal(t)
 	t.Parallel()

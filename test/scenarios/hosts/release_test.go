@@ -127,6 +127,8 @@ func TestControlPlaneHostIsResetAfterLeavingEtcd(t *testing.T) {
 	})
 }
 
+// A deleted control-plane node that never joined etcd is normally shut down, so that it cannot join later. A TalosHost
+// must be reset instead, because Ichor could not power it on again for the next Machine.
 func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 	t.Parallel()
 
@@ -147,7 +149,9 @@ func TestUnjoinedControlPlaneHostIsResetAndNotPoweredOff(t *testing.T) {
 	l.Expect(node.CallCount("Reset")).To(Equal(1))
 }
 
-// The kubelet registers after the Machine's deletion has begun, so Cluster API never learns of the Node.
+// The kubelet registers after the Machine's deletion has begun, so Cluster API never learns of the Node. Ichor must
+// delete that Node itself, but only if it resets the host and the Node has no foreign provider ID. The hosts are paused
+// until their Nodes exist.
 func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
 	t.Parallel()
 
@@ -156,9 +160,9 @@ func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
 		change  func(*corev1.Node)
 		deleted bool
 	}{
-		firstWorker:  {infrastructurev1.ReleaseReset, func(*corev1.Node) {}, true},
-		secondWorker: {infrastructurev1.ReleaseRetain, func(*corev1.Node) {}, false},
-		"c-worker-3": {infrastructurev1.ReleaseReset, func(node *corev1.Node) { node.Spec.ProviderID = "other://1" }, false},
+		firstWorker:  {policy: infrastructurev1.ReleaseReset, change: func(*corev1.Node) {}, deleted: true},
+		secondWorker: {policy: infrastructurev1.ReleaseRetain, change: func(*corev1.Node) {}, deleted: false},
+		"c-worker-3": {policy: infrastructurev1.ReleaseReset, change: func(node *corev1.Node) { node.Spec.ProviderID = "other://1" }, deleted: false},
 	}
 
 	l := newLab(t, infrav1.FidelityInMemory)
@@ -200,7 +204,9 @@ func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
 	}
 }
 
-// The test deletes the TalosHostMachine before its Machine, as a foreground deletion by Argo CD would.
+// The TalosHostMachine is deleted before its Machine, as in a foreground deletion by Argo CD, so Cluster API does not
+// drain the node. The host must keep running until the Machine is deleted, and must then be retained with its data
+// instead of reset.
 func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	t.Parallel()
 
@@ -217,6 +223,9 @@ func TestHostIsRetainedIfItsDrainIsSkipped(t *testing.T) {
 	l.Expect(l.nodes[firstWorker].CallCount("Reset")).To(BeZero())
 }
 
+// Each host is named for its case. By default, a host is reset when its Machine is deleted, and retained when the whole
+// Cluster is. The policies Retain ("kept") and Reset ("always") override that. A host is also retained if wipeDisks
+// names an unknown disk ("typo") or it is unreachable ("dead").
 func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) {
 	t.Parallel()
 

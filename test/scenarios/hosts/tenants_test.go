@@ -28,6 +28,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
+// Two teams share the managers from separate namespaces. The noisy one supplies conflicting, oversized and slow inputs,
+// each of which must only be reported on its own objects. Meanwhile the quiet one must be able to change its config and
+// replace a worker, and none of its watched conditions may turn false.
 func TestOneTeamWorksWhileAnotherBringsOversizedAndSlowInputs(t *testing.T) {
 	tier.OnlyReal(t)
 

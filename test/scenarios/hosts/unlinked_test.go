@@ -19,6 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
+// A deleted worker holds the only replica of a volume, but Cluster API never linked its Machine to its Node. The
+// replica must still move to another node before the host is reset and becomes available.
 func TestNodeThatWasNeverLinkedIsEvacuatedBeforeItsReset(t *testing.T) {
 	t.Parallel()
 

@@ -54,8 +54,9 @@ type kubernetesRotation struct {
 	accepted map[string][]string
 }
 
-// Even seeds use the v1alpha1 config, and odd ones the documents of Talos 1.14. This test replaces the manager that all
-// tests share, so it is not parallel.
+// A rotation of the Kubernetes CA must finish and revoke the old CA, although the manager is killed and a node is cut
+// off at random points of each phase. Even seeds use the v1alpha1 config, and odd ones the documents of Talos 1.14.
+// This test replaces the manager that all tests share, so it is not parallel.
 func TestKubernetesCARotationLocksNothingOutDespiteKillsAndOutages(t *testing.T) {
 	for i := range cmp.Or(*seeds, tier.Pick[uint64](2, 8)) {
 		seed := *firstSeed + i

@@ -81,7 +81,9 @@ func killAtNextPhase(request scenario.Request) scenario.Fate {
 	return scenario.Pass
 }
 
-// This test replaces the manager that all tests share, so it is not parallel.
+// During a rotation of the Talos CA, the manager is stopped whenever the rotation makes progress. At each of those
+// points, every node must still be reachable. In the end, the old talosconfig must be rejected. This test replaces the
+// manager that all tests share, so it is not parallel.
 func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing.T) {
 	tier.OnlyLong(t) // CI has the next scenario, and TestCARotationSurvivesARestartAfterEachChange.
 

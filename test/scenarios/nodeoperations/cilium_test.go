@@ -39,6 +39,9 @@ spec:
         env: [{name: KUBERNETES_SERVICE_HOST, value: localhost}, {name: KUBERNETES_SERVICE_PORT, value: "7445"}]
 `
 
+// The test creates a cluster from the two YAML examples in docs/how-to/cilium.md, with a small manifest in place of the
+// chart. Cilium must be the only DaemonSet in kube-system, without kube-proxy or Flannel. Editing the manifest's Secret
+// must upgrade it.
 func TestClusterOfTheCiliumPageStartsWithoutKubeProxyAndUpgradesCilium(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()

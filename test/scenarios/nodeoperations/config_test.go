@@ -89,6 +89,9 @@ func (c *cluster) applySysctlAndRepairDrift() {
 	})
 }
 
+// Each kind of change must reach every node with the right Talos calls, which c.changes returns. A live change is
+// applied in try mode (TRY) and confirmed (NO_REBOOT). One that needs a reboot is staged first, and one that a running
+// node cannot apply is only reported.
 func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
 	tier.OnlyLong(t) // CI has the story each-kind-of-change, and TestDriftIsRepairedAndAHarmfulChangeIsRevertedOnAllNodes.
 
@@ -113,6 +116,9 @@ func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
 	})
 }
 
+// A firewall that blocks the Talos API is applied to w1 in try mode, so Talos undoes it, and the rollout stops before
+// w2. Once a second patch opens the necessary ports, both workers get the change. c.changes returns the Talos calls
+// since its last use.
 func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
 	tier.OnlyLong(t) // CI has the story firewall-cuts-the-node-off. This form serves make test-race-operations.
 
@@ -139,7 +145,9 @@ func TestChangeThatCutsTheNodeOffIsUndone(t *testing.T) {
 	c.Expect(c.changes()).To(ConsistOf(each(c.workers, "TRY", "NO_REBOOT")))
 }
 
-// After each step, the scenario searches all objects, events and logs for the password.
+// A new password in the registry's Secret must reach every node: with a reboot on Talos 1.13, and live on 1.14. Neither
+// diff nor plan may print it. After each step, the scenario also searches all objects, events and logs for the
+// password.
 func TestRotatedRegistryPasswordReachesNodesWithoutLeaking(t *testing.T) {
 	t.Parallel()
 

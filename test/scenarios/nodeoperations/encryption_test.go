@@ -18,7 +18,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// After each step, the scenario searches all objects, events and logs for the passphrases.
+// Replacing the only key of an encrypted volume would lock it, so that change is rejected. Adding the new key in
+// another slot and then removing the old one must work, and leave a node that still boots. After each step, the
+// scenario searches all objects, events and logs for the passphrases.
 func TestDiskKeyIsRotatedOnlyThroughASecondSlot(t *testing.T) {
 	const (
 		oldPassphrase, newPassphrase = "old-Wm4kT8sQ2zX6vB0n", "new-Pd7gJ3cL9rY5hF1e"

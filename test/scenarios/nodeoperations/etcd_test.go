@@ -25,6 +25,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// A Talos upgrade must not start until its etcd snapshot is stored, which then replaces the scheduled one (retention
+// 1). New machines still boot the older Talos (bootVersion). Such a worker is upgraded after it joins, while no such
+// control-plane Machine is created, because its etcd would be too old.
 func TestTalosUpgradeWaitsForASnapshotAndReachesMachinesThatBootAnOlderTalos(t *testing.T) {
 	c := parallel(t, shape{})
 	directory := t.TempDir()
@@ -83,6 +86,9 @@ func TestTalosUpgradeWaitsForASnapshotAndReachesMachinesThatBootAnOlderTalos(t *
 	})
 }
 
+// A restore replaces the control-plane Machines, and so loses the volumes that only they store. The command must name
+// those volumes and refuse, whether it reads them from the live cluster or from the snapshot. With --accept-volume-loss
+// and a confirmation, it must restore the ConfigMap "proof".
 func TestEtcdIsRestoredAfterLosingAllNodesOnceTheLossOfVolumesIsAccepted(t *testing.T) {
 	tier.OnlyReal(t)
 

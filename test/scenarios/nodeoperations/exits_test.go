@@ -26,7 +26,9 @@ func TestWorkerThatIsLostDuringAnUpgradePathCanBeReplaced(t *testing.T) {
 	c.deleteAndAwaitReplacement(lost)
 }
 
-// Without the lost worker, the path waits for allowDowntime.
+// A worker is lost when an upgrade path begins, and the only control-plane node then waits for allowDowntime. Although
+// Cluster API creates no workers during an upgrade, deleting that Machine must yield a replacement while the control
+// plane keeps its version.
 func TestLostWorkerIsReplacedWhileAnUpgradePathWaitsForTheUser(t *testing.T) {
 	t.Parallel()
 

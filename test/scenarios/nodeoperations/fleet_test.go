@@ -30,7 +30,9 @@ import (
 
 var leapDay = []controlplanev1.MaintenanceWindow{{Name: "leap-day", Cron: "0 4 29 2 *", DurationMinutes: 1}}
 
-// Two clusters of the shipped class, one for each strategy, are changed only through the objects that a team keeps in Git.
+// Two clusters of the shipped class, one for each rollout strategy, are changed only through the objects that a team
+// keeps in Git. Changes must wait for the maintenance window, and pending or failed ones must be visible in the status.
+// Each step has its own assertions.
 func TestFleetFromAClassKeepsItsWindowAndShowsItsRollouts(t *testing.T) {
 	for _, strategy := range []controlplanev1.RolloutStrategyType{controlplanev1.InPlaceRollout, controlplanev1.RollingUpdateRollout} {
 		t.Run(string(strategy), func(t *testing.T) {
@@ -284,8 +286,9 @@ func (c *cluster) showsAFailedPatch() {
 	c.gitOpsReports(healthy)
 }
 
-// Without a class, one commit raises both versions, so Cluster API begins the workers' rollout while the control plane
-// still waits.
+// Without a class, one commit raises both Kubernetes versions, so Cluster API begins the workers' rollout while the
+// control plane waits for its window. The worker must stay available, and the plan must advise setting its version
+// back. After that, the MachineDeployment can scale, and no Machine has been replaced or upgraded.
 func TestWorkerThatIsAheadOfAWaitingControlPlaneStaysAvailableAndThePlanHasARemedy(t *testing.T) {
 	c := parallel(t, shape{})
 	deployment := &clusterv1.MachineDeployment{}

@@ -60,6 +60,8 @@ func (c *cluster) kubeProxyImage() string {
 	return proxy.Spec.Template.Spec.Containers[0].Image
 }
 
+// An in-place upgrade changes nothing while an image cannot be pulled. It then takes two passes on the only node, each
+// of which applies a config in try mode (TRY) and confirms it (NO_REBOOT). kube-proxy must end at the new version too.
 func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 	tier.OnlyLong(t) // CI has the upgrade path, and TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot.
 	tier.AlsoReal(t)
@@ -83,6 +85,9 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 	c.Expect(c.kubeProxyImage()).To(HaveSuffix(nextKubernetes))
 }
 
+// Raising a topology's version must upgrade three control-plane nodes and the workers in place, without a reboot or a
+// new Machine, even if the manager is killed at each step. The first pass changes one image on each control-plane node,
+// the API server's. Only the second brings all five.
 func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 	created := suite.New(t)
 	replicas := tier.Pick(2, 5)

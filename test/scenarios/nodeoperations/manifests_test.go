@@ -90,6 +90,9 @@ func (c *cluster) recoversFromManifest() {
 	}
 }
 
+// In this test, all Nodes are not ready while a DaemonSet with the action "remove" exists, as if it had deleted the CNI
+// config. Whether that comes from an edited manifest or a new one, Ichor must take the change back, so that all Nodes
+// are ready again (recoversFromManifest).
 func TestManifestThatMakesNodesNotReadyIsTakenBack(t *testing.T) {
 	c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos114})
 	c.runCNI(c.all())

@@ -135,6 +135,9 @@ func (c *cluster) editAllVersions() {
 	c.Patch(pool, "pool", func() { pool.Spec.Template.Spec.Version = kubernetes137 })
 }
 
+// One edit raises Talos and Kubernetes by two minor versions each. followPath makes that edit, restarts the manager on
+// the way, and checks that the upgrade completes. The cluster has one control-plane node, so its reboots need
+// allowDowntime.
 func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
 	tier.AlsoReal(t)
 
@@ -143,6 +146,8 @@ func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
 	c.followPath()
 }
 
+// followPath upgrades Talos and Kubernetes by two minor versions on a cluster with three control-plane nodes. The
+// scenario's invariants check quorum throughout, and c.intact checks the volumes on the workers and the control plane.
 func TestQuorumAndLonghornVolumesSurviveAnUpgradePath(t *testing.T) {
 	tier.OnlyLong(t) // CI has the path above, and TestTalosUpgradeKeepsVolumesReadable.
 

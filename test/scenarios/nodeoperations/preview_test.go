@@ -44,7 +44,9 @@ type outcomes map[string]string
 
 func loses(machines int) string { return fmt.Sprintf("loses %d Machines", machines) }
 
-// A seed selects the plain template or the ClusterClass, whether the runtime extension is registered, and the edits.
+// For each random edit of a cluster's manifests, comparePreview runs diff, applies the edit, and requires that the
+// controllers do what diff predicted. A seed selects the plain template or the ClusterClass, whether the runtime
+// extension is registered, and the edits.
 func TestDiffPredictsWhatTheControllersDoAfterRandomEdits(t *testing.T) {
 	if !tier.Virtual {
 		t.Skip("it waits for many rollouts, which needs virtual time")

@@ -20,7 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// This profile combines vSphere and KubeVirt.
+// A cluster must survive a move, an upgrade and an evacuation on a provider that behaves like vSphere and KubeVirt. Its
+// addresses come late from a guest agent, can include the virtual IP, and can change or vanish. A live migration
+// changes a label.
 func TestProviderWithChangingAddressesAndLabels(t *testing.T) {
 	l := newLifecycle(t)
 
@@ -69,7 +71,9 @@ func TestProviderWithChangingAddressesAndLabels(t *testing.T) {
 	l.DeleteCluster()
 }
 
-// This profile combines Hetzner Cloud and Proxmox.
+// A cluster must survive a move, an upgrade and an evacuation on a provider that behaves like Hetzner Cloud and
+// Proxmox. It limits the size of user data, and reports addresses only at creation, so a move loses them. Its Nodes are
+// linked by a cloud controller, which needs the pod network.
 func TestProviderWithACloudControllerAndNoAddressesAfterAMove(t *testing.T) {
 	l := newLifecycle(t)
 
@@ -113,7 +117,9 @@ func TestProviderWithACloudControllerAndNoAddressesAfterAMove(t *testing.T) {
 	l.DeleteCluster()
 }
 
-// This profile combines Tinkerbell and Metal3.
+// A cluster must survive a move, an upgrade and an evacuation on a provider that behaves like Tinkerbell and Metal3. It
+// substitutes the provider ID into the bootstrap data, and remediates an unhealthy Machine with a power cycle instead
+// of replacing it.
 func TestProviderThatSubstitutesDataAndRemediatesByRebooting(t *testing.T) {
 	l := newLifecycle(t)
 

@@ -16,6 +16,9 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// A MachineDeployment's Kubernetes version is raised while Ichor may only report changes. The in-place update of the
+// first worker must wait with a message, instead of changing the node or letting Cluster API replace it. The user can
+// revert it, or allow changes to let it finish.
 func TestWorkerUpdateThatIsOnlyReportedWaitsAndCanBeReverted(t *testing.T) {
 	const olderKubernetes = "v1.35.0"
 

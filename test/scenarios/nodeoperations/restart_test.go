@@ -190,6 +190,9 @@ func (c *cluster) provideInClusterConfig() {
 	c.t.Setenv("KUBECONFIG", dir+"/kubeconfig")
 }
 
+// The manager runs in a pod on w1, so that node is upgraded last, and its drain evicts the manager. The next manager,
+// on w2, must finish the upgrade without repeating it. runOn creates a pod on a node and restarts the manager as that
+// pod.
 func TestManagerEvictedByItsOwnDrainResumesTheUpgrade(t *testing.T) {
 	tier.OnlyLong(t) // CI has the story manager-runs-on-a-worker.
 

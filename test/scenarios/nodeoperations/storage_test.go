@@ -70,7 +70,9 @@ func (c *cluster) addPod(name, node string) *corev1.Pod {
 	return pod
 }
 
-// The cluster has real etcd members and API servers. The scenario checks quorum ten times a second.
+// Eight nodes with Longhorn replicas go through two minor upgrades, with one disruptive call each per upgrade, and two
+// then get a new schematic. c.intact checks the volumes after each. The cluster has real etcd members and API servers,
+// and the scenario checks quorum ten times a second.
 func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestTalosUpgradeKeepsVolumesReadable and TestLegacyUpgradeKeepsVolumesReadable.
 

@@ -53,8 +53,9 @@ func TestTalosIsUpgradedInPlaceAndADowngradeIsRefused(t *testing.T) {
 	})
 }
 
-// The test simulates a cluster created by an Ichor release that had no node operations. Such a cluster has neither the
-// annotation that activates them nor a record of its running configs.
+// A cluster from an Ichor release without node operations has neither the annotation that activates them nor a record
+// of its running configs. An upgrade must then only be shown in the plan. It starts once operations are activated, the
+// mode is Automatic and the Machine is unlocked.
 func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c := parallel(t, shape{workers: 1})
 	tcp := &controlplanev1.TalosControlPlane{}
@@ -70,6 +71,7 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c.Plans(controlplanev1.NodeOperationsDisabledReason)
 	c.Steady()
 
+	// The plan command prints the stored plan, as JSON and as a table.
 	var plan schedule.Plan
 
 	stored := c.plan()
@@ -79,6 +81,7 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c.Expect(plan).To(Equal(stored))
 	c.Expect(c.run("plan", "--cluster", scenario.Cluster)).To(MatchRegexp(`(?s)w1: node operations are not activated.*STEP\nw1 +\S+ +v1.13.9 +v1.14.1 +Upgrade +-\n`))
 
+	// After the activation, PlanOnly and then the lock still block the upgrade.
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Mode = controlplanev1.PlanOnlyMode })
 	c.Patch(tcp, "cp", func() {
 		tcp.Annotations[controlplanev1.NodeOperationsAnnotation] = controlplanev1.NodeOperationsEnabledValue
@@ -92,6 +95,7 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c.edit("w1", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
 	c.upgraded(talos114, "w1")
 
+	// The plan also reports a paused Cluster.
 	object := c.object()
 	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
 	c.Plans(controlplanev1.PlanPausedReason)
@@ -99,6 +103,8 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = nil })
 }
 
+// The Cluster is paused while w1 installs v1.14.0, and its target then changes to a later release. The node must not
+// reboot during the pause. Afterward it boots the image that is already installed, and only then installs the new one.
 func TestUpgradeRespectsAPauseAndAChangedTargetVersion(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestInstalledImageBootsBeforeATargetThatWasSetDuringAPause.
 

@@ -51,6 +51,8 @@ func (i installation) Namespace() string {
 	return i.Sim.Namespace()
 }
 
+// The portable cases describe behavior of Longhorn that Ichor relies on, and can run on either a real installation or
+// the simulator. Running them on a real one verifies that they are true. That cluster must have no volumes.
 func TestRealLonghornPassesThePortableConformanceCases(t *testing.T) {
 	if os.Getenv(realKubeconfig) == "" {
 		t.Skipf("set %s to test a real Longhorn", realKubeconfig)
@@ -70,6 +72,8 @@ func TestRealLonghornPassesThePortableConformanceCases(t *testing.T) {
 	runPortable(t, installation{real: c}, nil)
 }
 
+// The portable cases describe behavior of Longhorn that Ichor relies on, and can run on either a real installation or
+// the simulator. Here the simulator has realistic delays, and its clock advances by 2 s whenever a case waits.
 func TestSimulatorPassesThePortableConformanceCases(t *testing.T) {
 	t.Parallel()
 

@@ -20,6 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
+// Other tests step the simulator by hand, but by default it must run like a controller. Requesting the eviction of node
+// a through the API must be enough to move that node's replica to c. s.on returns the nodes with a volume's replicas.
 func TestSimulatorReactsToAPIChangesWithoutManualSettleCalls(t *testing.T) {
 	t.Parallel()
 
@@ -33,6 +35,8 @@ func TestSimulatorReactsToAPIChangesWithoutManualSettleCalls(t *testing.T) {
 	s.Expect(s.Violations()).To(BeEmpty())
 }
 
+// A reconcile of the simulator (settle) with nothing to do must change no resource version, or tests could not detect a
+// steady state. It must still react to a later eviction of node b.
 func TestIdleReconcileWritesNothing(t *testing.T) {
 	t.Parallel()
 

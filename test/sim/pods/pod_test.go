@@ -78,7 +78,9 @@ const (
 	sick = http.StatusInternalServerError
 )
 
-// A process that was ready stops answering both probes. Liveness must still be probed while it is not ready.
+// The pod simulator probes like a kubelet. Failing probes must not kill a process that is still starting. Once a
+// process that was ready fails both probes, it must be killed for a restart. sick and fine are the HTTP statuses that
+// the probes get.
 func TestHungProcessIsRestarted(t *testing.T) {
 	g := NewWithT(t)
 
@@ -114,7 +116,8 @@ func TestHungProcessIsRestarted(t *testing.T) {
 	g.Expect(p.state).To(Equal(state{waiting: "CrashLoopBackOff", message: "the liveness probe failed", restarts: 1, last: "the liveness probe failed"}))
 }
 
-// The test also checks that a single successful probe makes the Pod ready again.
+// The readiness probe has a failure threshold of 2, so only two failures in a row make the Pod unready, and one success
+// makes it ready again. probe runs the probe once, and takes the expected readiness.
 func TestPodBecomesUnreadyOnlyAfterConsecutiveProbeFailures(t *testing.T) {
 	g := NewWithT(t)
 

@@ -69,7 +69,8 @@ func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 	}
 }
 
-// The error names the unsupported environment variable.
+// The pod simulator resolves literal values and the Pod's own fields, here of a Pod in the namespace "system". Any
+// other source is an error (fault) that names the variable.
 func TestContainerEnvVarsAreResolvedAndUnsupportedSourcesRejected(t *testing.T) {
 	field := func(path string) *corev1.EnvVarSource {
 		return &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: path}}

@@ -106,6 +106,8 @@ func TestInjectedLeaveFailureKeepsTheEtcdMember(t *testing.T) {
 	s.Expect(leave(s, s.node)).To(Succeed())
 }
 
+// Each fault hits the node's next EtcdLeaveCluster call. Only a crash after the call lets it take effect, so that the
+// node rejoins with a new member ID. In every case etcd ends with three members, and the next call succeeds.
 func TestInjectedFaultCrashesTheNodeOrFailsOneCall(t *testing.T) {
 	tests := map[string]struct {
 		set  func(n *talossim.Node)
@@ -171,10 +173,10 @@ func TestCuttingThePowerInOnCallAbortsTheCallWithoutADeadlock(t *testing.T) {
 		cut   func(s *subject) error
 		after talossim.NodeState
 	}{
-		"power off": {func(s *subject) error { s.node.PowerOff(); return nil }, talossim.NodeOff},
-		"crash":     {func(s *subject) error { return s.node.Crash(s.ctx) }, talossim.NodeReady},
-		"destroyed": {func(s *subject) error { return s.node.Destroy() }, talossim.NodeDestroyed},
-		"the end":   {func(s *subject) error { return s.world.Close() }, talossim.NodeOff},
+		"power off": {cut: func(s *subject) error { s.node.PowerOff(); return nil }, after: talossim.NodeOff},
+		"crash":     {cut: func(s *subject) error { return s.node.Crash(s.ctx) }, after: talossim.NodeReady},
+		"destroyed": {cut: func(s *subject) error { return s.node.Destroy() }, after: talossim.NodeDestroyed},
+		"the end":   {cut: func(s *subject) error { return s.world.Close() }, after: talossim.NodeOff},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -21,8 +21,9 @@ import (
 // fullWait bounds a wait for real components, which share two cores with other tests.
 const fullWait = 3 * time.Minute
 
-// The cluster has two workers, and control-plane nodes with real etcd members and API servers. Only the long form has
-// three of them. The conformance cases check the same etcd operations on the model.
+// At full fidelity, the simulator runs real etcd members and API servers, and must configure them from the machine
+// configs as Talos does. Starting those is slow, so one cluster with two workers serves all checks. It has three
+// control-plane nodes in the long tier, and otherwise one.
 func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing.T) {
 	const vip = "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nlink: eth0\nname: 127.0.0.2\n"
 
@@ -32,7 +33,8 @@ func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing
 	s.awaitNodes(live.kubernetes.Nodes())
 	s.Expect(s.node.HoldsVIP()).To(BeTrue(), "the bootstrapped node is the first to campaign for the virtual IP")
 
-	// A Node can be ready before Talos has set its labels.
+	// The Nodes get the labels, taints and versions of their configs, possibly only after they are ready, and Talos'
+	// manifests are applied.
 	s.Eventually(live.kubernetes.Nodes().Get, fullWait, "200ms").WithArguments(s.ctx, "cp1", metav1.GetOptions{}).Should(And(
 		HaveField("Labels", HaveKey("node-role.kubernetes.io/control-plane")),
 		HaveField("Spec.Taints", ContainElement(HaveField("Key", "node-role.kubernetes.io/control-plane")))))
@@ -48,8 +50,10 @@ func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing
 		s.Eventually(func() string { return live.provenVersion(n) }, fullWait, "200ms").ShouldNot(BeEmpty())
 	}
 
+	// The API servers have Talos' security settings: trusted identity headers only from the aggregator, encrypted Secrets,
+	// and kubelets that can change only their own Node. Config changes and a legacy upgrade take effect.
 	live.checkFrontProxy(s.nodes[len(s.nodes)/2])
-	stored := live.checkEncryption()
+	etcdSnapshot := live.checkEncryption()
 	live.checkAPIServer()
 	live.checkNodeRestriction(s.node, "w1", "w2")
 	live.checkKubelet(w1)
@@ -59,9 +63,11 @@ func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing
 		s.checkRealEtcd()
 	}
 
+	// New etcd arguments apply only at the next boot.
 	live.checkEtcdArguments(s.node)
 
-	recoverOnNewNode(s, stored)
+	// A new node replaces the control plane and restores the snapshot, which has the ConfigMap storedName.
+	recoverOnNewNode(s, etcdSnapshot)
 	s.Eventually(live.kubernetes.ConfigMaps(metav1.NamespaceDefault).Get, fullWait, "200ms").
 		WithArguments(s.ctx, storedName, metav1.GetOptions{}).ShouldNot(BeNil())
 }

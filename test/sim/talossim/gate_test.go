@@ -9,6 +9,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// If another listener has the address of a simulated node's Talos API, Failure must report that instead of leaving the
+// node silently unreachable. Setting and clearing the fault Unreachable makes the node listen again.
 func TestNodeReportsAnAddressInUseAndCanListenOnceItIsFree(t *testing.T) {
 	g := NewWithT(t)
 	world := ForTest(t, Options{})

@@ -128,6 +128,8 @@ func (s *subject) awaitNodes(nodes coreclient.NodeInterface) {
 	}, fullWait, "200ms").Should(Succeed())
 }
 
+// The in-memory API must support the requests of a drain: cordoning a Node, and listing a node's pods, the
+// PersistentVolumes and the VolumeAttachments.
 func TestInMemoryKubernetesAPISupportsDrains(t *testing.T) {
 	t.Parallel()
 	s, config := startKubernetes(t, talossim.Options{Kubernetes: true}, 1)

@@ -32,11 +32,11 @@ func TestKilledTestLeavesNoProcesses(t *testing.T) {
 		end  func(g *WithT, child *exec.Cmd, input io.Writer)
 		exit string
 	}{
-		"killed": {func(g *WithT, child *exec.Cmd, _ io.Writer) { g.Expect(child.Process.Kill()).To(Succeed()) }, "killed"},
-		"panics": {func(g *WithT, _ *exec.Cmd, input io.Writer) {
+		"killed": {end: func(g *WithT, child *exec.Cmd, _ io.Writer) { g.Expect(child.Process.Kill()).To(Succeed()) }, exit: "killed"},
+		"panics": {end: func(g *WithT, _ *exec.Cmd, input io.Writer) {
 			_, err := fmt.Fprintln(input, "panic")
 			g.Expect(err).NotTo(HaveOccurred())
-		}, "exit status 2"},
+		}, exit: "exit status 2"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -35,6 +35,8 @@ w1: boots v1.14.1 into maintenance mode
 w1: power off
 `
 
+// A transcript lists what happens on the simulated nodes, and tests compare it with golden files. Two runs of the same
+// actions must both yield the constant transcript, which contains nothing from the applied config.
 func TestSimulatorTranscriptIsDeterministicAndHasNoSecrets(t *testing.T) {
 	for run := range 2 {
 		s := newSubject(t, workerBehind)

@@ -58,6 +58,8 @@ func TestKubernetesUpgradeKeepsTheAPIAvailableAndDoesEachThingOnce(t *testing.T)
 	}
 }
 
+// Only cp1 cannot pull an image of the new Kubernetes version. No node may get a new config, because the upgrade would
+// stop halfway. The last line reverts the version, since the cluster must be up to date when the test ends.
 func TestNoNodeIsUpgradedUntilTheWholeControlPlaneHasItsImages(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		previous := c.Machine("cp1").Spec.Version
@@ -72,6 +74,9 @@ func TestNoNodeIsUpgradedUntilTheWholeControlPlaneHasItsImages(t *testing.T) {
 	})
 }
 
+// The first pass of an upgrade changes the API servers, and the second the other components, whose scheduler image is
+// broken. The second pass must stop at its first node, and every node must keep the config of the first. Once the image
+// is fixed, a retry finishes the upgrade.
 func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		setFaults := func(faults talossim.Faults) {
@@ -96,7 +101,8 @@ func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T)
 	})
 }
 
-// Every control-plane node has pulled the faulty image with the first.
+// All control-plane nodes pull a broken kubelet image before the first one fails with it. Talos never pulls a tag that
+// it already has, so after the registry is fixed, a single retry must make every node pull the image again.
 func TestOneRetryFinishesAnUpgradeOnceTheKubeletImageIsRepaired(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		for _, node := range c.Nodes("cp") {
@@ -111,6 +117,8 @@ func TestOneRetryFinishesAnUpgradeOnceTheKubeletImageIsRepaired(t *testing.T) {
 	})
 }
 
+// A patch selects a pause image that the registry serves broken, which stops the rollout with a message that names the
+// image. After the registry is fixed, a single retry must bring the patch to all three nodes.
 func TestOneRetryAppliesAPauseImageOnceItIsRepaired(t *testing.T) {
 	const image = "registry.k8s.io/pause:3.9"
 
@@ -131,7 +139,8 @@ func TestOneRetryAppliesAPauseImageOnceItIsRepaired(t *testing.T) {
 	})
 }
 
-// Earlier releases had a pass for each component.
+// Earlier releases upgraded each component in a pass of its own. The test recreates such an interrupted upgrade by
+// hand, with all API servers and one controller manager upgraded. Ichor must finish it with one operation per node.
 func TestUpgradeThatStoppedBetweenTwoComponentsFinishes(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		c.KillManager()
@@ -154,6 +163,8 @@ func TestUpgradeThatStoppedBetweenTwoComponentsFinishes(t *testing.T) {
 	})
 }
 
+// cp1 holds the virtual IP, which Ichor moves away before it restarts an API server. A change to only the controller
+// manager must leave it there, and all three API servers must serve throughout.
 func TestVirtualIPStaysIfItsAPIServerKeepsRunning(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		c.Expect(availabilityDuring(c, func() {

@@ -136,6 +136,8 @@ func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 	}
 }
 
+// A patch crashes the cluster's only API server, while its pod's status does not show that. Ichor must detect the crash
+// anyway, undo the change within 30 s instead of waiting for try mode to end, and report the server's error.
 func TestOnlyAPIServerThatCrashesIsRevertedAtOnce(t *testing.T) {
 	bubble.Shape{Talos: legacyTalos}.Run(t, func(c *bubble.Cluster) {
 		node := c.Node("cp1")
@@ -174,6 +176,8 @@ func TestLiveChangeIsUndoneAfterAManagerRestart(t *testing.T) {
 	})
 }
 
+// Each of four harmful patches for both workers must be undone and reported with its cause, which is its key. All four
+// operations must be on w1, so w2 never gets one.
 func TestHarmToAWorkerIsUndoneOnTheFirstNode(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		for _, node := range c.Nodes("w") {
@@ -195,7 +199,8 @@ func TestHarmToAWorkerIsUndoneOnTheFirstNode(t *testing.T) {
 	})
 }
 
-// Its owner makes the Secret move with the Machine.
+// Before a change, Ichor saves the node's config in a Secret, for a take-back. The Machine must own that Secret, so
+// that it is moved and deleted with the Machine.
 func TestLastGoodConfigBelongsToItsMachine(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		before := c.Node("w1").Config()

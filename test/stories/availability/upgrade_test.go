@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The manager dies after it has stored a step, before it sees the response. At the install, it dies while the installer runs.
+// The manager is restarted at every step of the upgrade of a control-plane node and a worker, and at step Install while
+// the installer runs. c.Upgraded requires that each node still installs and boots the new Talos exactly once.
 func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
 		c.SetTalos("", bubble.TalosNext)
@@ -60,6 +61,8 @@ func TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot(t *testing.T) {
 	})
 }
 
+// Talos 1.12 has only the legacy Upgrade call, which also reboots the node. Each of three control-plane nodes must get
+// one such call and no Reboot. The bubble's invariants fail the test if etcd loses quorum.
 func TestLegacyUpgradeKeepsQuorum(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Talos: "v1.12.11"}.Run(t, func(c *bubble.Cluster) {
 		c.SetTalos("", legacyTalos)
@@ -72,6 +75,8 @@ func TestLegacyUpgradeKeepsQuorum(t *testing.T) {
 	})
 }
 
+// StartManager adds a second active manager, as after a failure of leader election. c.Upgraded requires that each node
+// still installs and boots the new Talos exactly once.
 func TestTwoManagersUpgradeEachNodeOnce(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
 		c.StartManager()
@@ -109,6 +114,9 @@ func TestNodeThatNeverReturnsStopsTheUpgradeUntilARetryEvenIfItIsDeleted(t *test
 	})
 }
 
+// The Cluster is paused while w1 installs one Talos release, and its target then changes to a later one. The node must
+// not reboot during the pause. Afterward it boots the installed image before it installs the next, which makes two
+// installs and, with the first, three boots.
 func TestInstalledImageBootsBeforeATargetThatWasSetDuringAPause(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		pause := func(paused bool) {

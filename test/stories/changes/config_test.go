@@ -115,6 +115,9 @@ var configStories = map[string]bubble.Story{
 	}),
 }
 
+// A config change must reach each node in the way that its kind needs, and be undone if it crashes a component or cuts
+// the node off. Each story has its own assertions, must end with all nodes up to date, and must match the steps and
+// calls in testdata/NAME.golden.
 func TestConfigChanges(t *testing.T) { bubble.Tell(t, configStories) }
 
 // killManagerDuringTry keeps the manager down from just after a node has got a config in try mode until Talos has undone that.

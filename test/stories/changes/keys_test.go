@@ -39,6 +39,9 @@ var encryptedWorker = bubble.Shape{Workers: 1, Talos: "v1.13.9", Prepare: func(c
 	c.Create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "disk"}, Data: passphrases}, encryption(c, oldKey))
 }}
 
+// The worker's volumes are encrypted with one key, in slot 0. Changing that key would lock them, so it is rejected.
+// Adding a new key in slot 1 and then removing the old one must work, and leave a node that still boots. No passphrase
+// may appear in the plan, an event or an annotation.
 func TestDiskKeyIsRotatedOnlyThroughASecondSlot(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{"disk-key-is-rotated": encryptedWorker.Story(func(c *bubble.Cluster) {
 		node := c.Node("w1")
@@ -72,7 +75,9 @@ func TestDiskKeyIsRotatedOnlyThroughASecondSlot(t *testing.T) {
 	})})
 }
 
-// The nodes get another CA without Ichor, as from talosctl rotate-ca.
+// The nodes get another Talos CA without Ichor, as from talosctl rotate-ca. The plan must report that and warn against
+// deleting Machines. Once the user stores the new secrets bundle, Ichor must reach the nodes again without any
+// operation.
 func TestForeignCAIsDetectedAndCanBeImported(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		foreign := bubble.Get(c, secrets.BundleName(bubble.ClusterName), &corev1.Secret{})

@@ -124,6 +124,9 @@ var manifestStories = map[string]bubble.Story{
 	}),
 }
 
+// The objects in the workload cluster must follow edits of the inline and downloaded manifests in its machine configs.
+// Each story has its own assertions, must end with all nodes up to date, and must match the steps and calls in
+// testdata/NAME.golden.
 func TestManifestsStayCurrent(t *testing.T) { bubble.Tell(t, manifestStories) }
 
 // Each "name=value" is a ConfigMap in the manifest, and "a=bad" causes the harm. The take-back must restore a, and also
@@ -175,6 +178,9 @@ const agentManifest = `{kind: KubeInlineManifestConfig, kubeInlineManifestConfig
 	`{apiVersion: apps/v1, kind: Deployment, metadata: {name: agent, namespace: default}, spec: {selector: {matchLabels: {app: agent}}, ` +
 	`template: {metadata: {labels: {app: agent}}, spec: {containers: [{name: agent, image: agent}]}}}}"}}`
 
+// A patch with two manifests adds a Deployment and overwrites an existing ConfigMap. The endpoint fails only after all
+// three nodes have it. The take-back must delete the Deployment, restore the ConfigMap, and report both until the patch
+// is deleted.
 func TestTakeBackFromThreeNodesRemovesTheNewWorkloadAndRestoresTheOverwrittenObject(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		bubble.Must(c.Kubernetes.Create(c.Ctx, &corev1.ConfigMap{ObjectMeta: bubble.InDefault("cni"), Data: map[string]string{"value": "good"}}))

@@ -34,7 +34,9 @@ func workFor(impact nodeops.Impact, effect configchange.Effect, kind string, pat
 	}
 }
 
-// A story costs seconds, so this test runs the decisions and the check of workloads on a model, without the reconciler.
+// Each seed rolls out a change, sometimes a harmful one, on a cluster that also has random, unrelated failures (noise).
+// Every harmful change must fail and be taken back from all nodes, while at most 1 in 100 harmless ones may be stopped.
+// For speed, the decisions run on a model, without the reconciler.
 func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 	t.Parallel()
 

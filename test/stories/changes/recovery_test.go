@@ -126,6 +126,8 @@ func TestBriefEndpointOutageAfterTheOnlyAPIServerRestartsTakesNothingBack(t *tes
 	})
 }
 
+// An urgent revert skips the usual checks, because the change may be what harms the cluster. A worker's patch cannot
+// explain a failed etcd member, so deleting it while cp3 is off must not use the urgent step, Revert.
 func TestFailedEtcdMemberDoesNotMakeTheRevertOfWorkersUrgent(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
 		c.Patch("firewall", "w", bubble.Firewall)
@@ -179,6 +181,8 @@ func TestRebootOfTheOnlyControlPlaneNodeTakesNoWorkerChangeBack(t *testing.T) {
 	}
 }
 
+// Workers are reached through the only control-plane node here, so their failures are excused while it reboots. That
+// must not apply during its drain: w1 fails with its recent change then, and the change must be taken back.
 func TestHarmToWorkersIsNoticedWhileTheOnlyControlPlaneNodeDrains(t *testing.T) {
 	throughAPID.Run(t, func(c *bubble.Cluster) {
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Drain.TimeoutSeconds = 600 })

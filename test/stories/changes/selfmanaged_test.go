@@ -23,6 +23,8 @@ func runManagerOn(c *bubble.Cluster, node string) {
 	c.RunUntil("the plan names the manager's Lease", func() bool { return c.Plan().Leader == "system/leader" })
 }
 
+// The holder of the virtual IP (cp1) normally gets a change last. The node that runs the manager (cp2) must come even
+// later, because a bad change there could stop the manager that has to undo it.
 func TestManagersNodeGetsALiveChangeAfterTheHolderOfTheVirtualIP(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		runManagerOn(c, "cp2")
@@ -34,6 +36,8 @@ func TestManagersNodeGetsALiveChangeAfterTheHolderOfTheVirtualIP(t *testing.T) {
 	})
 }
 
+// Workers get a light change in parallel once it has passed on one. The node that runs the manager (w1) must still go
+// last: when it tries the change, both others have already confirmed it.
 func TestManagersNodeWaitsForWorkersThatGoSideBySide(t *testing.T) {
 	bubble.Shape{Workers: 3}.Run(t, func(c *bubble.Cluster) {
 		runManagerOn(c, "w1")
@@ -44,7 +48,8 @@ func TestManagersNodeWaitsForWorkersThatGoSideBySide(t *testing.T) {
 	})
 }
 
-// The steps are those of docs/how-to/self-managed.md.
+// As docs/how-to/self-managed.md describes, a user whose manager is down deletes the patch and applies the saved last
+// good config to w1 by hand. The restarted manager must accept that, and revert only w2.
 func TestLastGoodConfigRepairsANodeWhileNoManagerRuns(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		c.Patch("harm", "w", bubble.Sysctl)

@@ -74,6 +74,9 @@ var takeBackStories = map[string]bubble.Story{
 	}),
 }
 
+// A change whose harm shows only after it was confirmed must be reverted on every node that has it, unless its watch
+// period has ended. Each story has its own assertions, must end with all nodes up to date, and must match the steps and
+// calls in testdata/NAME.golden.
 func TestHarmfulChangesAreTakenBack(t *testing.T) { bubble.Tell(t, takeBackStories) }
 
 // A change stays watched for its full period, whatever changes follow. After each kind of later change, w1 fails
@@ -105,6 +108,8 @@ func TestLaterChangeDoesNotShortenAWatch(t *testing.T) {
 	}
 }
 
+// A sysctl is still in its watch period when a second patch fails and is undone. If the node then fails because of the
+// sysctl, that earlier change must still be taken back.
 func TestLaterChangeThatFailsItsOwnChecksLeavesTheEarlierOneWatched(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		c.RestartManagerWith(func(r *nodeoperations.Reconciler) { r.OperationTiming.Watch = 5 * time.Minute })

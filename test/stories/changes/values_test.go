@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 )
 
+// A patch for both workers sets a label from a per-host value. The plan must name a value that is missing, and editing
+// one worker's value must change only that node. The steps and calls must match testdata/value-is-edited.golden.
 func TestEditedValueChangesOnlyItsNode(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{"value-is-edited": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		setRack := func(machine, rack string) {

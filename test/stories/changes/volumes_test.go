@@ -113,4 +113,7 @@ var volumeStories = map[string]bubble.Story{
 	}),
 }
 
+// A volume that fails or selects a used disk must be reported, and the user must be able to correct, extend and grow
+// it. Each story has its own assertions, must end with all nodes up to date, and must match the steps and calls in
+// testdata/NAME.golden.
 func TestVolumeChanges(t *testing.T) { bubble.Tell(t, volumeStories) }

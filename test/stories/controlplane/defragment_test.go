@@ -124,6 +124,9 @@ func TestMemberThatIsDownHoldsDefragmentingUntilTheAlarm(t *testing.T) {
 	})
 }
 
+// The annotation records that former etcd members serve a second cluster. While it is set, the control plane must
+// report that as unavailable, and create no Machine, which could join the wrong one. The scale-up proceeds once it is
+// removed.
 func TestSecondClusterMakesTheControlPlaneUnavailableAndHoldsIt(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		p.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
@@ -142,6 +145,8 @@ func TestSecondClusterMakesTheControlPlaneUnavailableAndHoldsIt(t *testing.T) {
 	})
 }
 
+// A member that is removed while its node is off keeps its etcd data, and could return. Ichor must record its Machine
+// and address in an annotation. A member that leaves by itself (cp1) needs no record.
 func TestDeadMemberIsListedAsFormerAndOneThatLeavesIsNot(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
 		p.DeleteMachine("cp1")

@@ -15,7 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The bubble fails a test if a machine is destroyed while its member is listed.
+// In each case, cp2 is deleted and its node behaves as the name says. Its member must leave or be removed after the
+// drain (Watch.Left), and only cp2 may be replaced. The bubble fails the test if a machine is destroyed while its
+// member is listed.
 //
 // contract: the pre-terminate hook is held until the Machine's member has left etcd.
 func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
@@ -43,6 +45,9 @@ func TestMachineIsDeletedOnlyAfterItsEtcdMemberIsRemoved(t *testing.T) {
 	}
 }
 
+// Ichor must match an etcd member to its Machine even if the hostname differs from the Machine's name, and all Machines
+// report one shared address. The test makes such a Machine the leader of three, and deletes it. The control plane must
+// become healthy again.
 func TestEtcdLeaderWithAnotherHostnameAndASharedAddressIsReplaced(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		p.UseTemplate(bubble.FirstTemplate, bubble.Template{SharedAddress: virtual, Faults: talossim.Faults{Hostname: "talos-x1y-z2"}})
@@ -103,6 +108,8 @@ func TestDeletedSoleMachineIsReplacedEvenIfTalosIsUnhealthy(t *testing.T) {
 	})
 }
 
+// Some providers lose their Machines' addresses, for example in a move. Ichor must then reach the nodes at the
+// addresses that it last recorded, so that it can still replace a deleted Machine.
 func TestMachineIsReplacedAfterTheProviderLostAllAddresses(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
 		p.EditMachines("", func(m *clusterv1.Machine) {

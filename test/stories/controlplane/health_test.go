@@ -33,6 +33,8 @@ var troubles = map[string]struct {
 	"connections are refused": {talossim.Faults{Unreachable: true}, "connection refused"},
 }
 
+// Each entry of troubles keeps Ichor from reading the health of cp2. Its condition and the plan must name the cause,
+// while the control plane stays available and no Machine is created or deleted (p.Holds).
 func TestFaultOnOneMachineIsReportedAndDisruptsNoOtherMachine(t *testing.T) {
 	t.Parallel()
 
@@ -54,6 +56,9 @@ func TestFaultOnOneMachineIsReportedAndDisruptsNoOtherMachine(t *testing.T) {
 	}
 }
 
+// The conditions must report a powered-off node and then a NOSPACE alarm, and clear when each ends. A scale-down must
+// still work afterward. p.Shows waits for a condition of the control plane, and p.Settled for that many healthy
+// Machines.
 func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
 		p.Node("cp2").PowerOff()
@@ -79,7 +84,8 @@ func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 	})
 }
 
-// The Machine's conditions stay unchanged for the grace period.
+// The plan must report a powered-off Machine at once. The Machine's own condition stays true for a grace period, and
+// only then becomes unknown.
 func TestPlanReportsAPoweredOffMachineImmediately(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		p.Node("cp1").PowerOff()
@@ -124,7 +130,8 @@ func loseStatus(p *bubble.ControlPlane) {
 	})
 }
 
-// A Talos node keeps only its latest events, so the health check must not depend on them, however long ago the node booted.
+// After a restart with all status lost, the manager's first write must already report every readiness gate of a healthy
+// Machine as true. It must not read Talos' events for that, because a node keeps only the latest ones.
 func TestRestartedManagerKnowsNodeHealthImmediately(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		loseStatus(p)

@@ -21,6 +21,8 @@ func awaitLabel(p *bubble.ControlPlane) {
 	p.RunUntil("cp1 has the label", func() bool { return p.Machine("cp1").Labels["tier"] == "gold" })
 }
 
+// A scale-up keeps failing to create its SimMachine. That must not keep a new label of the machine template from
+// reaching the existing Machine, and the plan must keep reporting the failure.
 func TestLabelsPropagateWhileMachineCreationFails(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		p.FailCreation(errors.New("connection reset"))

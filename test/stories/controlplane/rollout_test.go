@@ -50,6 +50,8 @@ func TestControlPlaneScalesToFiveAndBackToOne(t *testing.T) {
 	})
 }
 
+// A new Kubernetes version replaces three Machines with a surge of one, so there are never more than four. A new
+// infrastructure template then replaces them without surge, so there are never more than three.
 func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
 		old := p.Names()
@@ -67,7 +69,9 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	})
 }
 
-// The only Machine gets its replacement before its etcd member leaves.
+// With OnDelete, an outdated Machine stays until the user deletes it, and is then replaced before its etcd member
+// leaves. After a switch to RollingUpdate, rollout.after replaces the Machine at that time, and not before. p.Holds
+// checks that exactly the named Machines stay.
 func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		p.Change(func(s *spec) {
@@ -108,11 +112,11 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 		voters  int
 	}{
 		"it never boots": {
-			talossim.Faults{BootFails: ":" + bubble.TalosFirst}, controlplanev1.PlanWaitingForMachineReason, []string{"has no Node yet"}, 3,
+			faults: talossim.Faults{BootFails: ":" + bubble.TalosFirst}, reason: controlplanev1.PlanWaitingForMachineReason, message: []string{"has no Node yet"}, voters: 3,
 		},
-		"it stays a learner": {talossim.Faults{EtcdNeverCatchesUp: true}, controlplanev1.PlanWaitingForMachineReason, []string{"is a learner"}, 3},
+		"it stays a learner": {faults: talossim.Faults{EtcdNeverCatchesUp: true}, reason: controlplanev1.PlanWaitingForMachineReason, message: []string{"is a learner"}, voters: 3},
 		"it votes, and its kubelet is unhealthy": {
-			talossim.Faults{NeverReady: ":" + bubble.TalosFirst}, unhealthy, []string{"TalosHealthy", "kubelet"}, 4,
+			faults: talossim.Faults{NeverReady: ":" + bubble.TalosFirst}, reason: unhealthy, message: []string{"TalosHealthy", "kubelet"}, voters: 4,
 		},
 	}
 
@@ -200,6 +204,8 @@ func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {
 	})
 }
 
+// No Machine is added while the Node of cp2 is not ready. A rollout must still be able to proceed, and must delete cp2
+// before a healthy Machine.
 func TestNotReadyNodeHoldsAScaleUpAndIsReplacedFirst(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
 		old := p.Names()

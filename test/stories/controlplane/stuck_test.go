@@ -117,7 +117,8 @@ func addThird(p *bubble.ControlPlane, template bubble.Template) string {
 	return p.Added(2)
 }
 
-// The Machine, the TalosControlPlane and the plan each report the cause and the remedy. The golden files have the full text.
+// Each entry of situations breaks the third Machine of a control plane, from its creation or later (then). The Machine,
+// the TalosControlPlane and the plan must each report the cause and the remedy. The golden files have the full text.
 func TestEveryStuckControlPlaneReportsItsCause(t *testing.T) {
 	t.Parallel()
 
@@ -164,7 +165,8 @@ func healthReport(p *bubble.ControlPlane) string {
 	return strings.NewReplacer(pairs...).Replace(machines + "TalosControlPlane\n" + controlPlane)
 }
 
-// TestUnresponsiveNodesDoNotDelayTheOthers in internal/adapter/talos measures the delay.
+// Calls to the third node hang without a response. The conditions of the others must still be updated, here with an
+// etcd alarm on cp1. TestUnresponsiveNodesDoNotDelayTheOthers in internal/adapter/talos measures the delay.
 func TestUnresponsiveNodeDoesNotBlockStatusUpdatesOfOtherMachines(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		odd := addThird(p, faulty(talossim.Faults{BlackHole: true}))

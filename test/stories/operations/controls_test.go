@@ -140,6 +140,9 @@ func TestRolloutSurvivesTheDrainOrTheNetworkOutageOfItsManager(t *testing.T) {
 	})
 }
 
+// The plan must name a Machine whose TalosConfig is missing, or whose node never joined, with the cause. That must
+// block neither the other Machines nor the correction. Each story has its own assertions, must end with all nodes up to
+// date, and must match the steps and calls in testdata/NAME.golden.
 func TestMachineWithoutAConfigOrANodeIsReportedUntilItIsRepaired(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"talosconfig-of-a-machine-is-missing": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
@@ -222,6 +225,9 @@ func TestScheduledSnapshotsAreTakenWhenTheyAreDue(t *testing.T) {
 	})
 }
 
+// The annotation requests a rotation of the Talos CA. Each of the two nodes gets three operations (accept the new CA,
+// issue from it, drop the old one), after which no config has the old CA. keeper stands in for the bootstrap manager,
+// which maintains the cluster's Secrets.
 func TestTalosCAIsRotatedInThreePhases(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		keeper := c.Keeper()

@@ -33,6 +33,9 @@ func makeInterruptible(c *bubble.Cluster, node string) {
 	mergeInto(c, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}, `{"metadata": {"labels": {"`+clusterv1.InterruptibleLabel+`": ""}}}`)
 }
 
+// A change of Node labels needs no stability period or workload check, so it reaches all five nodes at once. If it
+// would leave a DaemonSet's node selector without a match, it must not start until the user insists, and then causes a
+// warning.
 func TestLabelIsAppliedAtOnceUnlessItLeavesAWorkloadNoNode(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"label-waits-for-nothing": bubble.Shape{ControlPlanes: 3, Workers: 2}.Story(func(c *bubble.Cluster) {

@@ -131,8 +131,9 @@ func restartCountingLists(c *bubble.Cluster) *lists {
 	return l
 }
 
-// Each patch is a light change, which interrupts nothing. One worker gets it first, the next ones fill all slots, and
-// w9 waits for one.
+// A limited number of workers run a light change at once, and w9 waits for a free slot. Normally it gets one without
+// the scheduler listing all Machines again. That shortcut must not miss an obstacle that appears meanwhile: in each
+// case, w9 must not try the change, and the plan must report the reason.
 func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 	bubble.Shape{Workers: queueWorkers}.Run(t, func(c *bubble.Cluster) {
 		listed := restartCountingLists(c)

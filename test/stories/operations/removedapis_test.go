@@ -14,6 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// The API server's metrics show which deprecated APIs clients use. An upgrade to 1.36 is postponed while those cannot
+// be read, and then because of an API that 1.36 removes, but not one that 1.37 removes. It proceeds once the user
+// accepts that.
 func TestKubernetesUpgradeInPlaceWaitsWhileClientsMayUseARemovedAPI(t *testing.T) {
 	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
 		api := c.Node("cp1").MemoryAPI()

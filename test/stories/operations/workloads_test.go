@@ -17,6 +17,9 @@ import (
 
 const agentIsDown = "DaemonSet default/agent is no longer available: Pod agent is unschedulable: 1 Insufficient cpu"
 
+// The next node must wait until the workloads of the previous one are available again. If they or the node do not
+// return, the rollout stops. Each story has its own assertions, must end with all nodes up to date, and must match the
+// steps and calls in testdata/NAME.golden.
 func TestRolloutDoesNotContinueUntilANodeAndItsWorkloadsAreBack(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"daemonset-no-longer-fits": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {

@@ -120,6 +120,9 @@ var stories = map[string]bubble.Story{
 	"record-is-lost-after-the-install-with-uki": bubble.Shape{Workers: 1, UKI: true}.Story(loseRecordAfterInstall),
 }
 
+// An operation must stay safe when something else happens in the middle of it, such as a failing node, a deleted Node
+// or Machine, or the loss of its record. Each story has its own assertions, must end with all nodes up to date, and
+// must match the steps and calls in testdata/NAME.golden.
 func TestOverlappingEvents(t *testing.T) { bubble.Tell(t, stories) }
 
 func deleteNode(c *bubble.Cluster, name string) {
@@ -139,7 +142,9 @@ func loseRecordAfterInstall(c *bubble.Cluster) {
 	c.Expect([]string{running, other}).To(HaveExactElements(bubble.TalosNext, bubble.TalosFirst))
 }
 
-// One read takes twice as long as a verdict lasts.
+// A safety check is valid only for expiry.Limit, but here one of Longhorn's lists takes twice as long. The other
+// replica of w1's volume fails during that list, which must still block the reboot. Once it is rebuilt, the node must
+// reboot although the lists stay slow.
 func TestLargeLonghornGetsItsRebootAndShowsAReplicaThatFailsDuringTheRead(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("cp1", []string{"cp1", "w1"})

@@ -26,8 +26,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Each seed takes one kind of disruption and one API. At each step, the API stalls from a random request on, for longer
-// than a verdict lasts. Another member or storage node fails meanwhile.
+// A reboot, upgrade, etcd removal or evacuation must not rely on a safety check that has expired. Each seed takes one
+// of those and one API. At each step, that API stalls from a random request on, for longer than a check is valid, while
+// another member or storage node fails.
 func TestNoDisruptionBeginsOnExpiredFacts(t *testing.T) {
 	var sequences []func(*testing.T, *rand.Rand)
 

@@ -86,6 +86,8 @@ func TestDefaultEntryIsRestoredBeforeTheNextInstallIfTheRescueFollowsAnAbort(t *
 	})
 }
 
+// If the new image fails to boot, Talos returns to the previous one by itself. Ichor must report that and make no
+// Rollback call, which would switch back to the broken image. A retry then succeeds.
 func TestTalosOwnFallbackLeavesTheDefaultEntryAlone(t *testing.T) {
 	withEachBootLoader(t, func(c *bubble.Cluster, node *talossim.Node) {
 		node.SetFaults(talossim.Faults{BootFails: onTarget})

@@ -247,6 +247,9 @@ var hookStories = map[string]bubble.Story{
 	}),
 }
 
+// The user's hook Jobs must surround each reboot: the first before the drain, and the second afterward, even if the
+// operation is undone. A failing hook blocks the operation. Each story has its own assertions, must end with all nodes
+// up to date, and must match the steps and calls in testdata/NAME.golden.
 func TestHooks(t *testing.T) { bubble.Tell(t, hookStories) }
 
 // A reboot is disturbed by six random events, such as a failing hook, an abort or a manager restart. The disturbances

@@ -84,4 +84,7 @@ var rebootStories = map[string]bubble.Story{
 	}),
 }
 
+// A reboot whose drain, call, boot or uncordon fails must be reported, and be able to finish once the obstacle is gone.
+// Each story has its own assertions, must end with all nodes up to date, and must match the steps and calls in
+// testdata/NAME.golden.
 func TestReboots(t *testing.T) { bubble.Tell(t, rebootStories) }

@@ -113,7 +113,8 @@ var resumptions = map[string]resumption{
 	}},
 }
 
-// An upgrade of Ichor in the middle of an operation neither repeats a reboot nor loses the outcome.
+// Each entry of resumptions leaves a Machine in the middle of an operation, recorded as an earlier release of Ichor
+// did. The current manager must finish that one operation with the expected number of reboots.
 func TestOperationsRecordedByAnEarlierReleaseResume(t *testing.T) {
 	t.Parallel()
 

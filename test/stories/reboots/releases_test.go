@@ -24,7 +24,9 @@ func editTalos(c *bubble.Cluster, change func(*bootstrapv1.TalosSpec)) {
 	bubble.Edit(c, bubble.ClusterName, &bootstrapv1.TalosClusterConfig{}, func(config *bootstrapv1.TalosClusterConfig) { change(&config.Spec.Talos) })
 }
 
-// The mirror has no etcd of Talos 1.14 any more, so that a guessed image would stop the upgrade.
+// Ichor does not know the etcd and pause images of Talos v1.15.0, and warns of that during the upgrade. It must not
+// guess them: the etcd image of 1.14 is missing here, so pulling it would stop the upgrade. Each node reboots once, and
+// config changes and reboots must work afterward.
 func TestClusterWithLonghornGoesFromTalos114To115(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 2, Talos: talos114}.Run(t, func(c *bubble.Cluster) {
 		mountVolume(c, c.InstallLonghorn(""), "w1", "w1", "w2", "cp1")
@@ -83,7 +85,9 @@ func TestMissingImageOfAnUnknownReleaseRollsTheFirstNodeBackAndHoldsTheOthers(t 
 	})
 }
 
-// The first release of the simulated next minor has the etcd of its predecessor, and the second a newer one.
+// For a Talos minor that Ichor does not know, the etcd version that the node reports decides whether a rollback is
+// safe. The simulated release .0 has the etcd of its predecessor, so a failed upgrade to it is rolled back. Release .1
+// has a newer etcd, so that upgrade is stuck instead.
 func TestRollbackOnTheNextMinorFollowsTheEtcdThatTheNodeReports(t *testing.T) {
 	next := version.NextMinor()
 

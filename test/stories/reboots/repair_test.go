@@ -83,4 +83,7 @@ var repairStories = map[string]bubble.Story{
 	}),
 }
 
+// While the Kubernetes API is down, the user must still be able to repair the cluster with a retry, an abort and a
+// reboot, or a patch. Each story has its own assertions, must end with all nodes up to date, and must match the steps
+// and calls in testdata/NAME.golden.
 func TestRepairsWithoutTheKubernetesAPI(t *testing.T) { bubble.Tell(t, repairStories) }

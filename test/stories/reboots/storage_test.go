@@ -143,6 +143,9 @@ var storageStories = map[string]bubble.Story{
 	}),
 }
 
+// A node with Longhorn replicas reboots only while that is safe for its volumes, and the next one waits until they have
+// healed. Each story has its own assertions, must end with all nodes up to date, and must match the steps and calls in
+// testdata/NAME.golden.
 func TestRebootsWithLonghorn(t *testing.T) { bubble.Tell(t, storageStories) }
 
 // Talos 1.12 is upgraded with the legacy Upgrade call, which also reboots the node. The volume that w1 has mounted must
@@ -156,7 +159,9 @@ func TestLegacyUpgradeKeepsVolumesReadable(t *testing.T) {
 	})
 }
 
-// In both cases, Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever.
+// Longhorn keeps the PodDisruptionBudget of its instance-manager pod forever if a skipped pod still mounts a volume, or
+// if a detached volume has a replica on a deleted Node. The drain must not wait for that pod, so the upgrade of w1
+// completes in both cases.
 func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("")
@@ -186,7 +191,9 @@ func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 	})
 }
 
-// Longhorn keeps the standby volume attached to its owner, and rebuilds no detached volume.
+// An attachment made in Longhorn's UI blocks a reboot until it is removed, but the one that Longhorn itself keeps for a
+// standby volume must not. While w1 is still cordoned, a job briefly uses the volume "idle", which fails its replica
+// there. Longhorn rebuilds no detached volume by default, so Ichor must enable that temporarily.
 func TestRebootPassesAStandbyVolumeAndRestoresTheReplicaThatAJobFailed(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("")

@@ -143,6 +143,9 @@ var upgradeStories = map[string]bubble.Story{
 	}),
 }
 
+// A Talos upgrade that fails or is canceled at any step must be reported, and be rolled back only if that is safe. Each
+// story has its own assertions, must end with all nodes up to date, and must match the steps and calls in
+// testdata/NAME.golden.
 func TestTalosUpgrades(t *testing.T) { bubble.Tell(t, upgradeStories) }
 
 func TestTalosIsUpgradedByOneMinorAtATimeAndNeverDowngraded(t *testing.T) {
@@ -168,6 +171,8 @@ func TestTalosIsUpgradedByOneMinorAtATimeAndNeverDowngraded(t *testing.T) {
 	})
 }
 
+// A node never becomes ready with a new schematic. When the user removes that schematic, Ichor must roll the node back
+// without waiting for the ready timeout of an hour, and without a second upgrade.
 func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		setPools := func(pools ...bootstrapv1.TalosPool) {
@@ -186,6 +191,9 @@ func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
 	})
 }
 
+// Ichor taints the nodes that a rollout will drain later, so that evicted pods avoid them and move only once. The
+// taints must be removed whenever the rollout cannot reach those nodes. tainted lets the manager act, and lists the
+// tainted nodes.
 func TestNodesAreTaintedOnlyWhileARunningRolloutHasYetToDrainThem(t *testing.T) {
 	bubble.Shape{Workers: 3}.Run(t, func(c *bubble.Cluster) {
 		tainted := func() []string {
@@ -194,11 +202,13 @@ func TestNodesAreTaintedOnlyWhileARunningRolloutHasYetToDrainThem(t *testing.T) 
 			return slices.DeleteFunc([]string{"cp1", "w1", "w2", "w3"}, func(name string) bool { return !c.Tainted(name) })
 		}
 
+		// An upgrade of all nodes is postponed at its first node.
 		c.Node("cp1").SetFaults(talossim.Faults{PullFails: "the registry does not respond"})
 		c.SetTalos("", bubble.TalosNext)
 		c.Reports(bubble.Postponed)
 		c.Expect(tainted()).To(BeEmpty(), "the rollout cannot move")
 
+		// Now only the workers are upgraded, in the order w1, w2, w3. Each loses its taint when its turn comes.
 		c.Node("w2").SetFaults(bubble.NeverReady)
 		unblock := c.BlockDrain("w1")
 		c.SetTalos("w", bubble.TalosNext)
@@ -209,15 +219,18 @@ func TestNodesAreTaintedOnlyWhileARunningRolloutHasYetToDrainThem(t *testing.T) 
 		c.RunTo("w2", nodeops.StepVerify)
 		c.Expect(tainted()).To(ConsistOf("w3"))
 
+		// w2 never becomes ready, so it is rolled back and the rollout stops.
 		c.Stops(bubble.RolledBack)
 		c.Expect(tainted()).To(BeEmpty(), "the rollout has failed")
 
+		// A retry taints w3 again, until the user locks that Machine.
 		c.Retry()
 		c.RunTo("w2", nodeops.StepVerify)
 		c.Expect(tainted()).To(ConsistOf("w3"))
 
 		c.Lock("w3")
 		c.Expect(tainted()).To(BeEmpty(), "the node is locked")
+		// The cluster must be able to converge when the test ends.
 		c.Repair()
 		c.Unlock("w3")
 	})

@@ -46,6 +46,9 @@ func identityAt(c *bubble.Cluster, node, path string) string {
 	return id
 }
 
+// Each worker has a volume on each of its two data disks, and w1 boots without one of them. Its reboot must stay stuck
+// with the Node cordoned, so that w2 does not reboot. Once the disk is back, the same volume must be mounted.
+// identityAt identifies the file system at a mount path.
 func TestRebootWithoutADiskEndsOnlyOnceTheDiskIsBack(t *testing.T) {
 	for disk, path := range map[string]string{"vdb": firstDisk, "vdc": secondDisk} {
 		t.Run(disk, func(t *testing.T) {
@@ -95,6 +98,8 @@ func TestReplacedAndDuplicatedVolumesAreReportedWithBothDisks(t *testing.T) {
 	})
 }
 
+// w1 loses a Longhorn disk in its upgrade's reboot. Even with a replacement disk, it must stay cordoned and w2 must
+// wait, because the data is gone. The upgrade continues only after the user accepts the new disk.
 func TestDiskThatIsLostInAnUpgradeStopsItUntilANewOneIsAccepted(t *testing.T) {
 	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
 		c.LonghornSettings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
@@ -148,6 +153,8 @@ func TestVolumeOnTheWrongDiskMovesOnceItsDataIsGivenUp(t *testing.T) {
 	})
 }
 
+// w1 loses a disk in the reboot for a config change. The operation must be stuck without taking the change back, which
+// would reboot w1 again, and w2 must wait. Once the disk is back, the rollout continues.
 func TestConfigChangeIsNotBlamedForADiskThatItsRebootLoses(t *testing.T) {
 	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
 		c.Node("w1").LoseDiskAtBoot("vdb")
@@ -164,6 +171,8 @@ func TestConfigChangeIsNotBlamedForADiskThatItsRebootLoses(t *testing.T) {
 	})
 }
 
+// w1 returns from a power cut without a data disk. The plan must report the lost volume although no operation ran, and
+// a change that needs a reboot must wait. The node therefore stays at two boots.
 func TestVolumeThatAPowerCutLosesHoldsARebootingChange(t *testing.T) {
 	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
 		c.Node("w1").LoseDiskAtBoot("vdb")

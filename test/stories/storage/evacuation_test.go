@@ -50,6 +50,9 @@ func exists(c *bubble.Cluster, name string) bool {
 	return slices.ContainsFunc(c.Machines(), func(m clusterv1.Machine) bool { return m.Name == name })
 }
 
+// Each worker holds the only replica of a volume, which must move before its Machine is deleted. That evacuation waits
+// while Longhorn is unreadable, another deletion has the lease, or rebuilds are disabled. reportsEvacuation waits for
+// the Machine's condition, and untouched checks that no eviction is requested for the node.
 func TestObstaclesAndQueuedDeletionsDelayAnEvacuation(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("cp1", []string{"w1"}, []string{"w2"})
@@ -122,7 +125,8 @@ func aroundWrites(api client.WithWatch, around func(ctx context.Context, write f
 	})
 }
 
-// Each manager dies at its first write: in turns before the write and before its reply.
+// A deleted worker holds the only replica of a volume. Each manager dies at its first write, alternately before the
+// write and before its reply. The evacuation and the deletion must still finish, and release the disruption lease.
 func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		var (

@@ -90,6 +90,8 @@ func TestCephThatCannotBeAskedHoldsItsNodesOnlyIfEnforced(t *testing.T) {
 	})
 }
 
+// Ichor cannot tell which nodes hold the replicas of a Mayastor volume. One such volume therefore blocks the upgrade of
+// a worker before its drain, until the user sets pooledReboots to Allow.
 func TestPooledVolumeHoldsAnUpgradeUntilTheRiskIsAccepted(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		volume, claim := storagetest.LocalVolume("orders", "w2")

@@ -117,7 +117,7 @@ func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 }
 
 // Worker a1 awaits a phase of a Talos CA rotation. It may start only once both control-plane nodes have that phase
-// (InSync), because they issue its certificate and proxy calls to it. granted lists the Machines that may start.
+// (InSync), because a worker requests its new certificate from them. granted lists the Machines that may start.
 func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 	grants{
 		"cp2 lacks them": {given: func(f *fleet) { f.Get("cp2").Assessment.InSync = false }, granted: nil},
