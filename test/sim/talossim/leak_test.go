@@ -36,7 +36,7 @@ func leftovers() []string {
 	return found
 }
 
-// The simulation is closed with open streams, proxied calls, an unresponsive node, a running upgrade and a config in try mode.
+// The simulation is closed with open streams, proxied calls, an unresponsive node and a running reboot.
 func TestCloseLeaksNoGoroutines(t *testing.T) {
 	s := newSubject(t, subjectOptions{worker: true, controlPlanes: 3})
 	s.Expect(s.as(role.Reader).COSI.Watch(s.ctx, runtimeres.NewMachineStatus().Metadata(), make(chan state.Event, 100))).To(Succeed())

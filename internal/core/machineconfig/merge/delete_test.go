@@ -240,7 +240,7 @@ func TestDeletingAnUnknownKindOrFieldIsRejected(t *testing.T) {
 
 // "$patch: delete" selects a list element by the value of one of its fields. ElementPointer converts such a selection
 // (list, key, value) into a pointer, and deleting that pointer must remove the same element.
-func TestDeletingAListElementByPointerMatchesPatchDelete(t *testing.T) {
+func TestListElementIsSelectedByAPointerAndDeleted(t *testing.T) {
 	legacy := ID{Kind: LegacyKind}
 
 	tests := map[string]struct {

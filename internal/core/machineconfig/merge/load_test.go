@@ -122,7 +122,7 @@ func TestBrokenYAMLInAPatchIsReported(t *testing.T) {
 
 // A load error has its location as fields. The misspelled mtuu is in the second document (index 1), on line 6 of the
 // patch, after the separator, apiVersion, kind and name. The wrapped cause is not compared.
-func TestLoadErrorExposesItsLocationAndMessage(t *testing.T) {
+func TestLoadErrorExposesItsLocation(t *testing.T) {
 	_, err := Load([]byte(docs("machine: {type: worker}", doc("LinkConfig", "eth0", "mtuu: 1"))))
 
 	var got *Error

@@ -47,15 +47,18 @@ func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T)
 }
 
 // The user edits the desired config while the node's last change is still watched. The record of that change is carried
-// over to the new goal, so that the watch continues. Nothing is carried over without an edit, or after the watch has
-// ended.
+// over to the new goal, so that the watch continues. Nothing is carried over without an edit, while the change is about
+// to be reverted for an investigation, or after the watch has ended.
 func TestWatchedChangeAdoptsTheGoalOfAnEditUnlessItIsInDispute(t *testing.T) {
 	for name, test := range map[string]struct {
 		given   event
 		carried bool
 	}{
-		"an edit":             {carried: true},
-		"no edit":             {given: func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindConfig] = "earlier" }},
+		"an edit": {carried: true},
+		"no edit": {given: func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindConfig] = "earlier" }},
+		"under investigation": {given: func(o *steps.Operation) {
+			o.State.History.Trial.Investigation.Phase = nodeops.InvestigationTakingBack
+		}},
 		"its watch has ended": {given: func(o *steps.Operation) { o.Verdict = rolloutwatch.Verdict{} }},
 	} {
 		t.Run(name, func(t *testing.T) {
