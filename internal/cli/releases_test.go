@@ -12,6 +12,8 @@ import (
 // plainCluster runs Talos v1.13.9 and Kubernetes v1.35.2.
 const plainCluster = diffCases + "add-module/before.yaml"
 
+// Talos v1.13.8 has a known defect in iscsi-tools. validate and diff warn of it only if the cluster has that extension
+// and would run or boot that release. An upgrade to the fixed release notes the patch instead.
 func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
 	const warning = "no longer attach; use a later release, such as v1.13.12 (https://github.com/siderolabs/extensions/issues/1182)"
 
@@ -30,6 +32,8 @@ func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
 	g.Expect(outputOf("diff", "--from", on("v1.13.7", "zfs"), "-f", on("v1.13.8", "zfs"))).To(And(ContainSubstring(": Upgrade"), Not(ContainSubstring("iSCSI"))))
 }
 
+// Upgrading to Talos 1.14 needs etcd 3.6.11 or later. The default etcd of Talos v1.13.0 is older, so diff must reject
+// the upgrade from there, but not from v1.13.1.
 func TestDiffRejectsAnUpgradeOfAnEtcdThatIsTooOld(t *testing.T) {
 	g := NewWithT(t)
 	after := edited(t, plainCluster, "v1.13.9", "v1.14.1")
@@ -123,6 +127,10 @@ func TestSettingsAreCheckedAgainstThePatchRelease(t *testing.T) {
 	})
 }
 
+// Talos 1.15 has no config contract of its own, but allows Kubernetes 1.38 and rejects some settings that 1.14 accepts.
+// The unknown Talos 1.16 needs allowUnknownMinor. withDocuments sets the Talos version and the documents of a
+// control-plane patch. Each case runs its command, by default diff; before and after are string replacements in the
+// manifests.
 func TestTalos115AndKubernetes138RunOnContract114(t *testing.T) {
 	const (
 		gate       = `{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {feature-gates: [NewIn138=true], new-in-138: ["1"]}}}`

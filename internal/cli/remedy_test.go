@@ -70,6 +70,8 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 	}
 }
 
+// rotate-ca normally writes a request to the cluster, which needs the managers' webhooks. With --list-pods it only
+// reads, so it must not count as a writing command.
 func TestListingPodsStoresNoRequest(t *testing.T) {
 	for flag, want := range map[string]bool{"--kubernetes": true, "--list-pods": false} {
 		t.Run(flag, func(t *testing.T) {
@@ -83,7 +85,8 @@ func TestListingPodsStoresNoRequest(t *testing.T) {
 	}
 }
 
-// The API server of a command that only reads has no webhooks, and would reject the request.
+// The read-only command ui holds the folder's state. Its API server has no webhooks and would reject a write, so retry
+// must not use its kubeconfig, and must name ui as the obstacle.
 func TestWriteCommandReportsWhichCommandHoldsTheStateLock(t *testing.T) {
 	const cluster = `apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
@@ -106,6 +109,8 @@ metadata: {name: lab}
 	g.Expect(errOut).To(ContainSubstring("is in use by 'ui'"))
 }
 
+// The remedy commands accept a host's name or its Machine's. Both Machines start with a failed and a running operation,
+// and a command must affect only its target.
 func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()
@@ -144,6 +149,8 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	get := func(object client.Object) error { return c.Get(ctx, client.ObjectKeyFromObject(object), object) }
 
 	g.Expect(disruption.WritePlan(ctx, c, cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "id"}})).To(Succeed())
+	// retry, abort and reboot edit the worker's annotations. insist, enable-operations and rotate-ca edit the control
+	// plane's.
 	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),
 		run("insist", "id"), run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
 	g.Expect(worker.Annotations).To(And(
@@ -152,9 +159,11 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	g.Expect(tcp.Annotations).To(And(HaveKeyWithValue(controlplanev1.InsistAnnotation, "id"), HaveKey(controlplanev1.RotateTalosCAAnnotation)))
 	g.Expect(tcp.NodeOperationsEnabled()).To(BeTrue())
 
+	// An unknown name is rejected, and so is replacing the only control-plane node.
 	g.Expect(run("reboot", "typo")).To(MatchError(ContainSubstring("choose one of cp, worker")))
 	g.Expect(run("replace", "cp")).To(MatchError(ContainSubstring("only copy of etcd")))
 
+	// replace deletes the Machine, and delete the Cluster, only if the user confirms.
 	for name, deleted := range map[string]client.Object{"replace": worker, "delete": cluster} {
 		answer = errors.New("declined")
 		g.Expect(run(name, "worker")).To(MatchError(answer))

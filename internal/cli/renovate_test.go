@@ -44,6 +44,9 @@ func renovateFinds(t *testing.T, content string) (found []string) {
 	return found
 }
 
+// renovateFinds applies the patterns of the project's Renovate preset. In the manifests that init writes, they must
+// find the Talos version and the Kubernetes versions of the control plane and the workers, but not bootVersion. Line
+// endings and quotes must not matter.
 func TestRenovatePresetFindsTheVersionsInAFolderOfInit(t *testing.T) {
 	t.Parallel()
 
@@ -65,6 +68,8 @@ func TestRenovatePresetFindsTheVersionsInAFolderOfInit(t *testing.T) {
 	}
 }
 
+// In an adopted folder, the Renovate preset must find only the cluster's Talos version and the two Kubernetes versions.
+// It must not update a Talos pool's own version (v1.13.4), a Machine's, or a label that is named version.
 func TestRenovatePresetLeavesPoolsAndMachinesOfAnAdoptedFolderAlone(t *testing.T) {
 	t.Parallel()
 
@@ -78,6 +83,8 @@ func TestRenovatePresetLeavesPoolsAndMachinesOfAnAdoptedFolderAlone(t *testing.T
 	a.Expect(renovateFinds(t, a.allFiles())).To(ConsistOf("talos v1.12.1", "kubernetes v1.34.3", "kubernetes v1.34.3"))
 }
 
+// For a Cluster with a ClusterClass, the Renovate preset must find the Talos version and spec.topology.version, with
+// any line endings or quotes. Other keys named version, in a label or a variable, must not match.
 func TestRenovatePresetFindsTheVersionOfATopology(t *testing.T) {
 	t.Parallel()
 

@@ -11,6 +11,8 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 )
 
+// Every command with -f accepts both --file and kubectl's --filename, and most also have -k. The final list verifies
+// that the walk reached those commands.
 func TestFileFlagHasTheSameLongNamesInEveryCommand(t *testing.T) {
 	t.Parallel()
 
@@ -52,6 +54,8 @@ func TestHelpStatesWhatCannotBeUndone(t *testing.T) {
 	g.Expect(outputOf("rotate-ca", "--help")).To(ContainSubstring("cannot be canceled once it has started"))
 }
 
+// Cobra lists commands without a group under "Available Commands" or "Additional Commands", so neither heading may
+// appear.
 func TestHelpListsEveryCommandInAGroup(t *testing.T) {
 	NewWithT(t).Expect(outputOf("--help")).NotTo(MatchRegexp("(Available|Additional) Commands:"))
 }

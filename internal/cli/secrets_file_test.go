@@ -54,6 +54,8 @@ func stateKeyIn(g Gomega, file string) []byte {
 	return key.Data[statekey.DataKey]
 }
 
+// init writes the key that encrypts up's state to a private secrets file next to the folder, and adds that file to
+// .gitignore.
 func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) {
 	g := NewWithT(t)
 	root := t.TempDir()
@@ -74,12 +76,14 @@ func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) 
 
 	key := stateKeyIn(g, file)
 
+	// A second run keeps the key, and does not repeat the .gitignore entry.
 	g.Expect(os.RemoveAll(folder)).To(Succeed())
 	exits(g, ExitFine, args...)
 	g.Expect(stateKeyIn(g, file)).To(Equal(key))
 	g.Expect(textOf(t, filepath.Join(root, "clusters", ".gitignore"))).To(Equal("/home-secrets.yaml\n"))
 	g.Expect(os.RemoveAll(folder)).To(Succeed())
 
+	// A file with other content is never overwritten, and no folder is created.
 	for _, content := range []string{"{apiVersion: v1, kind: Secret, metadata: {name: mine}}", "certs: {os: hunter2}"} {
 		g.Expect(os.WriteFile(file, []byte(content), 0o600)).To(Succeed())
 		g.Expect(outputOf(args...)).To(ContainSubstring("already exists with different content"))
@@ -88,6 +92,8 @@ func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) 
 	}
 }
 
+// With --sops, adopt encrypts the secrets file under the user's SOPS rule, and other commands decrypt it, even from
+// standard input. A later run without the flag must keep both the encryption and the state key.
 func TestAdoptEncryptsTheSecretsFileAndCommandsReadIt(t *testing.T) {
 	for name, rule := range map[string]string{"all fields": "", "only the data": "encrypted_regex: '^(data|stringData)$'"} {
 		t.Run(name, func(t *testing.T) {

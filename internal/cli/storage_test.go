@@ -71,6 +71,9 @@ func editDisk(node string, edit func(*lh.DiskSpec)) func(*model.State) {
 	}
 }
 
+// storage check decides from a dump of Longhorn's objects whether node a, of the nodes a, b and c, can be rebooted or
+// deleted. Each case gives a volume with the nodes of its replicas, a change to the cluster, the arguments after --for,
+// and the expected result. The exit code must match the verdict.
 func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 	type state = model.State
 
@@ -202,6 +205,8 @@ func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 	}
 }
 
+// Scripts depend on the JSON format. The dump has the volume "data" of claim default/pg, with replicas on a and b, and
+// the check is for node a.
 func TestStorageCheckPrintsItsResultAsJSON(t *testing.T) {
 	g := NewWithT(t)
 	_, stdout, _ := checkStorage(storageDump(g, volumeOn("a", "b"), nil), "--for reboot -o json")
@@ -209,6 +214,9 @@ func TestStorageCheckPrintsItsResultAsJSON(t *testing.T) {
 		"volumes":[{"name":"data","namespace":"default","pvc":"pg","verdict":"ok","reason":"","detail":""}]}`))
 }
 
+// Node a has a volume's only replica, so its deletion is blocked (exit code 1) whenever the dump is readable. Unusable
+// input is a usage error (2), and an unsupported Longhorn version is unknown (3). Each case gives the input, extra
+// arguments, the exit code and part of the output.
 func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 	g := NewWithT(t)
 	dump := storageDump(g, volumeOn("a"), nil)
@@ -241,8 +249,10 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 	}
 }
 
-// The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds. In
-// standby.json, a volume was edited to be a standby volume.
+// storage check must recognize states that real Longhorn 1.12.1 produced: stopped managers, a disk that was wiped under
+// its replicas, and a volume that is being attached. Each case gives a dump, the arguments after --node, the exit code
+// and a pattern for the output. The dumps lack Longhorn's settings and most fields of Kubernetes' own kinds, and in
+// standby.json a volume was edited to be a standby volume.
 func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 	const staleReplicas = "give up the replicas on disk da99b4.* storage check --node lab-worker-2 --for delete\n"
 
@@ -269,6 +279,8 @@ func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 	}
 }
 
+// The same cluster is given as appended kubectl output, as a whole support bundle, and as parts of that bundle. Each
+// must yield the same verdict and warning.
 func TestStorageCheckReadsDumpsAndSupportBundles(t *testing.T) {
 	const (
 		bundle = "load/dump/testdata/support-bundle"

@@ -8,6 +8,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// The cluster's patch uses placeholders for a host's MAC and IP addresses. validate must report a MAC address in a form
+// that Talos never matches, a misspelled placeholder, and a placeholder that cannot fit its field. Each case gives an
+// old and a new string, the exit code and a pattern for the output.
 func TestValidateReportsValuesThatCannotWork(t *testing.T) {
 	t.Parallel()
 
@@ -46,6 +49,8 @@ func TestValidateReportsValuesThatCannotWork(t *testing.T) {
 	}
 }
 
+// Ichor adds the installer image only if the TalosConfig has spec.install. If just a patch sets the install disk,
+// render must warn that the image is missing, but not add it, because that would change existing configs.
 func TestAnInstallDiskWithoutAnInstallerIsReportedAndRendersAsBefore(t *testing.T) {
 	t.Parallel()
 

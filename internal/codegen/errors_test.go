@@ -53,6 +53,10 @@ func referring(row model.ReferenceRow) model.Tables {
 	return good(func(t *model.Tables) { t.References = []model.ReferenceRow{row} })
 }
 
+// The generator builds API types from Go source and from tables of decisions about its kinds and fields. It must fail,
+// naming the cause, on a field that no row covers or a row that is invalid or unused. The source is a test package with
+// one kind per problem. only offers one kind with the default tables; good offers the valid kind Good, and changes the
+// tables.
 func TestGeneratorReportsUnsupportedFieldsAndInvalidTables(t *testing.T) {
 	const owner = "errors/problems.Good."
 
@@ -286,6 +290,8 @@ func problems(t *testing.T) *load.Catalog {
 	return loaded
 }
 
+// The generator finds Talos' document kinds by reading the calls that register them, and must fail on one that it
+// cannot interpret. Each key is a test package with one such defect, and its value is part of the error.
 func TestGeneratorReportsInvalidSourcePackages(t *testing.T) {
 	for name, want := range map[string]string{
 		"notconstant": "the kind is not a constant string",
@@ -314,6 +320,8 @@ func TestGeneratorReportsInvalidSourcePackages(t *testing.T) {
 	})
 }
 
+// write deletes the files that match its pattern and are no longer generated. It keeps other files, and the deepcopy
+// file, which another generator writes.
 func TestGeneratorRemovesStaleOutputFiles(t *testing.T) {
 	dir := t.TempDir()
 

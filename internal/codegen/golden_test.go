@@ -137,6 +137,8 @@ func overrideTables() model.Tables {
 	return t
 }
 
+// Each feature has a small source package and tables that exercise one part of the generator. Its output must be the
+// same in two runs, and match the golden files.
 func TestGeneratedCodeMatchesGoldenFiles(t *testing.T) {
 	for feature, tables := range map[string]model.Tables{
 		"documents":  unionTables(),

@@ -57,6 +57,8 @@ func upstreamSource(tables model.Tables) load.Source {
 	return s
 }
 
+// The generator mirrors types of other modules, such as Kubernetes' component configs, for fields that Talos leaves
+// untyped. Its output for a small test module must match the golden files.
 func TestUpstreamTypesMatchGoldenFiles(t *testing.T) {
 	tables := upstreamTables()
 
@@ -66,6 +68,9 @@ func TestUpstreamTypesMatchGoldenFiles(t *testing.T) {
 	compareGolden(t, filepath.Join("testdata", "features", "upstream"), files)
 }
 
+// Tables tell the generator which types of other modules to mirror. Each case breaks valid tables, and the error must
+// name the type or row. reads points a field at another type. The first scalar row covers floats, and the fourth the
+// enum Level.
 func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 	// Load every upstream type that any test case refers to, so that the cases can share one load.
 	all := upstreamTables()
@@ -131,6 +136,8 @@ func TestInvalidUpstreamTablesAreReported(t *testing.T) {
 	}
 }
 
+// Each key is a type to mirror from another module that is malformed, missing, not a type, or in a package that does
+// not compile. Loading it must fail with an error that contains the value.
 func TestGeneratorReportsInvalidUpstreamTypes(t *testing.T) {
 	for name, want := range map[string]string{
 		"Configuration":                        `want it as "import/path.Type"`,

@@ -103,6 +103,8 @@ func patchCRD(t *testing.T) *apiextensions.CustomResourceDefinition {
 	return internalCRD.crd
 }
 
+// A CRD with the generated schemas of all Talos documents must pass the API server's validation of CRDs, and stay
+// within maxCRDBytes so that it can be stored. patchCRD builds it and records its size in internalCRD.
 func TestCRDIsAcceptedByTheAPIServer(t *testing.T) {
 	crd := patchCRD(t)
 

@@ -16,6 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The committed API types, reference pages and version tables must equal what the generator produces now, and no page
+// may be left over.
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	isCurrent := func(want []byte, dir, name string) {
 		t.Helper()

@@ -146,8 +146,8 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 // withoutTestData lists the kinds for which Talos machinery has no test file. The tests of fully populated documents cover them.
 var withoutTestData = map[string]bool{"ContainerConfig": true}
 
-// Each document in Talos machinery's test data is converted to Ichor's API type and back. Fields that Ichor forbids
-// must be named in an error, and all other fields must be unchanged.
+// Each document in Talos machinery's test data must be unchanged after conversion to Ichor's API type and back. Every
+// kind must have such data, except those listed in withoutTestData.
 func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 	documents := map[string]int{}
 	refusing := map[string]int{}
@@ -171,6 +171,7 @@ func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 
 			values := sources{}
 
+			// The API type rejects inline secrets, so pass them by reference. Drop the fields that have no reference form.
 			if _, ok := errors.AsType[*machineconfigv1alpha1.RefusedError](err); ok {
 				refusing[kind]++
 

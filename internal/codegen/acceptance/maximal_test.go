@@ -282,7 +282,9 @@ var rewritten = map[string]any{
 	"Config machine.disks[0].partitions[0].size 10GiB": float64(10 << 30),
 }
 
-// Each document is converted from the API type to Talos' format and back, with every field set to every listed value.
+// A filler sets every field of a document, and takes several turns to use every listed value. It returns the API type
+// and the expected Talos JSON. Each result must pass the CRD's schema, have only its referenced values redacted, keep
+// every value when Talos reads and writes it, and convert back.
 func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 	server := newAPIServer(t)
 	newFiller := fillers(buildModel(t))

@@ -57,7 +57,8 @@ var incomplete = map[string]string{
 	"TrustedRootsConfig": "its certificate is a sample that is no real one",
 }
 
-// The API server admits each kind's example, and machinery loads and validates it.
+// Users copy the reference's examples, so each kind must have one that the API server admits and Talos validates. The
+// kinds in incomplete are known to fail Talos' validation on their own.
 func TestReferenceExamplesAreValid(t *testing.T) {
 	server := newAPIServer(t)
 

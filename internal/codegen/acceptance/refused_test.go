@@ -118,6 +118,9 @@ func (f refusedField) document(t *testing.T, value any) string {
 	return string(encode(t, doc))
 }
 
+// Fields that hold inline secrets, or that Ichor must control, stay in the schema only to be rejected with a reason.
+// For every such field and sample value, both the API server and the Go client must give that reason without quoting
+// the value. The minimum of 60 guards against a walk that finds too few.
 func TestForbiddenFieldsAreRejected(t *testing.T) {
 	server := newAPIServer(t)
 	fields := refusedFields()

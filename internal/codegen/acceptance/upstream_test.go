@@ -166,7 +166,9 @@ var schedulerArgs = map[string]reflect.Type{
 	"VolumeBinding":                   reflect.TypeFor[schedulerv1.VolumeBindingArgs](),
 }
 
-// The Kubernetes, containerd and flannel types that consume the content must neither reject it nor ignore a field.
+// Some documents embed a config of Kubernetes, containerd or flannel; upstreamRoots lists them. With every field set,
+// the upstream Go type must decode that content strictly and write every field back, or the component would reject or
+// ignore a setting that the CRD offers.
 func TestUpstreamTypesDecodeFullyPopulatedDocuments(t *testing.T) {
 	newFiller := fillers(buildModel(t))
 
@@ -281,6 +283,8 @@ func TestPluginArgumentsMustMatchThePluginName(t *testing.T) {
 	}
 }
 
+// Configs that Talos passes on unchecked, such as the kubelet's, are typed in the CRD, so that the API server rejects
+// mistakes. Each case gives a document, the embedded content, and part of the error, or "" if it is valid.
 func TestEmbeddedConfigsThatViolateTheirUpstreamSchemaAreRejected(t *testing.T) {
 	const (
 		kubelet = `{"kind":"KubeletConfig","kubeletConfig":{"config":%s}}`

@@ -67,6 +67,9 @@ func readTree(t *testing.T, files map[string]string) (map[string]Document, error
 	return r.Documents, r.read(dir)
 }
 
+// The history reads a Talos release's source without compiling it. registered returns a package that registers kind A
+// with the given fields and further types. Each field that YAML sees must be listed by JSON pointer, with its Go name,
+// its type, and its Form, which is how it is decoded.
 func TestDocumentFieldsAreReadFromSource(t *testing.T) {
 	t.Parallel()
 
@@ -104,6 +107,8 @@ func TestDocumentFieldsAreReadFromSource(t *testing.T) {
 	check.Equal(t, want, got)
 }
 
+// If the history misread a Talos release's source, the version tables would silently be wrong. A registration or field
+// that it cannot interpret must be an error. registered returns a package whose one kind has the given fields.
 func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
 	t.Parallel()
 
@@ -159,6 +164,9 @@ func forms(pairs ...string) Document {
 	return d
 }
 
+// Compare finds the minor release that introduced each field of kind A. release takes a minor version, and forms takes
+// pairs of a JSON pointer and its form. Fields of the oldest release, and those that arrive with their parent, get no
+// entry and inherit one. The FormChange declares that /a accepts list items from 1.4.
 func TestFirstTalosReleaseOfEachFieldIsFound(t *testing.T) {
 	t.Parallel()
 
@@ -184,6 +192,8 @@ func TestFirstTalosReleaseOfEachFieldIsFound(t *testing.T) {
 	}
 }
 
+// Compare records the minor release that introduced each later enum value and each kind. release takes a minor version
+// and the fields of kind A, or nil if it lacks that kind; it always has the kind Other.
 func TestEnumValuesAndKindsAreTrackedAcrossTalosReleases(t *testing.T) {
 	t.Parallel()
 
@@ -200,6 +210,9 @@ func TestEnumValuesAndKindsAreTrackedAcrossTalosReleases(t *testing.T) {
 	check.Equal(t, map[string]int{"A": 3, "Other": 2}, table.FirstKinds)
 }
 
+// The version tables assume that consecutive Talos releases only add things. Compare must fail on anything else, and on
+// a declared FormChange that no longer applies. release takes a minor version and the fields of kind A, or nil if it
+// lacks that kind.
 func TestIncompatibleChangesBetweenTalosReleasesAreReported(t *testing.T) {
 	t.Parallel()
 

@@ -62,6 +62,9 @@ func input() Input {
 	}
 }
 
+// input is a small model whose kind VolumeConfig has one field of each form. Its page must have a row per field, with
+// the type, the first Talos version, how it merges, and notes. The other pages must have the shared types, the value
+// formats and the index.
 func TestReferencePagesDescribeEachKind(t *testing.T) {
 	t.Parallel()
 

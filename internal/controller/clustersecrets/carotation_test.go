@@ -62,6 +62,8 @@ func TestSourceBundleWithAReplacedCAIsNoMismatch(t *testing.T) {
 	d.Expect(secrets.CARotation{}.CheckSameBundle(rotated, "source", source)).NotTo(Succeed())
 }
 
+// Two steps are taken from the same version of the bundle's Secret, as with a stale cache. The second must conflict, or
+// it would overwrite the CA that the first one created.
 func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle()
@@ -74,6 +76,8 @@ func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
 	d.Expect(err).To(Satisfy(apierrors.IsConflict))
 }
 
+// The bundle's Secret records a rotation in phase Accept, but none of its other data. Maintaining the cluster's Secrets
+// (keep) must fail with an error for the user that names the Secret and the key.
 func TestDamagedCARotationStateIsAFault(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle(func(secret *corev1.Secret) { secret.Data[secrets.CARotationKey] = []byte(`{"phase":"Accept"}`) })
@@ -82,6 +86,8 @@ func TestDamagedCARotationStateIsAFault(t *testing.T) {
 	d.fault(err, bootstrapv1.SecretsBundleInvalidReason, "c-talos", secrets.CARotationKey)
 }
 
+// A rotation edits the bundle's Secret. It must not start if that Secret is immutable, or if another tool manages it
+// and would restore the old CA. Each key is part of the reason.
 func TestCARotationRejectsABundleThatAnotherToolWouldRestore(t *testing.T) {
 	for want, change := range map[string]func(*corev1.Secret){
 		"is immutable": func(secret *corev1.Secret) { secret.Immutable = new(true) },
@@ -119,6 +125,9 @@ func TestOnlyServerSideApplyOfTheBundleKeyCountsAsAnApplier(t *testing.T) {
 	NewWithT(t).Expect(applierOf(secret, secrets.BundleKey)).To(Equal("kustomize-controller"))
 }
 
+// After each of the five steps of a Kubernetes CA rotation, maintaining the Secrets (keep) must bring Cluster API's
+// Secret c-ca in line with the bundle, and the brief difference must not be reported as an error. The talosconfig
+// depends only on the Talos CA, so it stays.
 func TestCASecretFollowsAKubernetesCARotationAndTheTalosconfigStays(t *testing.T) {
 	d := settled(t)
 	old, talosconfig := d.secret("c-ca").Data, d.secret("c-talosconfig").Data
@@ -137,6 +146,8 @@ func TestCASecretFollowsAKubernetesCARotationAndTheTalosconfigStays(t *testing.T
 	d.Expect(d.secret("c-talosconfig").Data).To(Equal(talosconfig))
 }
 
+// Ichor never rewrites a kubeconfig Secret that the user created, so it would stop working with a new CA. Such a Secret
+// must block the rotation.
 func TestKubernetesCARotationRejectsAUserManagedKubeconfig(t *testing.T) {
 	d := settled(t)
 	own := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: clusterC().Namespace, Name: "c-kubeconfig"}}
@@ -145,6 +156,8 @@ func TestKubernetesCARotationRejectsAUserManagedKubeconfig(t *testing.T) {
 	d.Expect(d.keeper.KubeconfigObstacle(t.Context(), clusterC())).To(ContainSubstring("Secret c-kubeconfig is user-managed"))
 }
 
+// Earlier releases could rotate only the Talos CA, so their records name no CA. Such a rotation in its last phase must
+// finish as a Talos CA rotation, with the same annotation and record format.
 func TestReleasedRotationRecordContinuesWithTheTalosCA(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle(func(secret *corev1.Secret) {
@@ -156,6 +169,9 @@ func TestReleasedRotationRecordContinuesWithTheTalosCA(t *testing.T) {
 	d.Expect(d.secret("c-talos").Data[secrets.CARotationKey]).To(MatchJSON(`{"request":"1","new":"b","replaced":["a"]}`))
 }
 
+// Earlier releases rotated to a Kubernetes CA derived from the current CA and the key of up's state, and those
+// clusters' secrets files still depend on that derivation. The same inputs must give the same key, and a change to
+// either must give another.
 func TestNextKubernetesCAIsPredictableOnlyWithTheStateKey(t *testing.T) {
 	d := settled(t)
 	old := d.secret("c-ca").Data[corev1.TLSCertKey]

@@ -58,14 +58,16 @@ func (d *keeperFixture) change(name string, change func(*corev1.Secret)) {
 // others returns another cluster's CAs, by name.
 func others(d *keeperFixture) map[string]*corev1.Secret { return madeOf(d, bundleOf(d, "other")) }
 
-// The check covers every Secret of a cluster that has a secrets bundle, and writes nothing.
+// Each of Cluster API's CA and key Secrets must match the cluster's secrets bundle. settled creates all of them, and
+// others returns those of another bundle. d.check writes nothing, and returns whether the bundle exists and the errors
+// found; d.fault checks one's reason and text.
 func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 	for _, name := range secrets.AuthorityNames("c") {
 		t.Run(name, func(t *testing.T) {
 			d := settled(t)
 
-			made, faults := d.check(nil)
-			d.Expect(made).To(BeTrue())
+			exists, faults := d.check(nil)
+			d.Expect(exists).To(BeTrue())
 			d.Expect(faults).To(BeEmpty())
 
 			other := others(d)[name]
@@ -115,13 +117,17 @@ func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 		d := settled(t)
 		d.change("c-talos", func(secret *corev1.Secret) { secret.Annotations[secrets.ConfigContractAnnotation] = "newest" })
 
-		made, faults := d.check(nil)
-		d.Expect(made).To(BeTrue())
+		exists, faults := d.check(nil)
+		d.Expect(exists).To(BeTrue())
 		d.Expect(faults).To(HaveLen(1))
 		d.fault(faults[0], bootstrapv1.SecretsBundleInvalidReason, "secret c-talos", secrets.ConfigContractAnnotation)
 	})
 }
 
+// Before Cluster c has a secrets bundle, the check must report whatever would prevent its creation: a bad user-supplied
+// CA, a bad bundle in secretsRef (copying), or Machines that already use a lost one. bundleOf makes a bundle Secret,
+// madeOf derives the other Secrets from it, and others returns those of an unrelated bundle. A case without a reason
+// must succeed.
 func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T) {
 	ref, theirs, own := copying("mine"), copying("b-talos"), copying("c-talos")
 
@@ -289,6 +295,8 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 	}
 }
 
+// The user's bundle, "mine", is copied only once. A later edit of it has no effect on the cluster, so it must be
+// reported as a mismatch. Deleting it is harmless.
 func TestCopiedBundleIsComparedWithItsSourceWhileThatExists(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	config := copying("mine")
@@ -377,9 +385,12 @@ func clusterNamed(name string, uid types.UID) *clusterv1.Cluster {
 	return &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: uid}}
 }
 
+// A missing bundle may be created only while nothing uses the old one. The predicate must therefore pass events in
+// which a Machine gets bootstrap data, or in which such a Machine, a TalosConfig or a bootstrap data Secret is deleted.
+// Each case has the predicate's result, then the expected one.
 func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 	fresh := &clusterv1.Machine{Spec: clusterv1.MachineSpec{ClusterName: "c"}}
-	carrying, _ := machineWithData().(*clusterv1.Machine)
+	withData, _ := machineWithData().(*clusterv1.Machine)
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}}}
 	user := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}}}
 	data := user.DeepCopy()
@@ -391,10 +402,10 @@ func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 
 	for name, test := range map[string]struct{ got, want bool }{
 		"machine created":                {changed.Create(event.CreateEvent{Object: fresh}), false},
-		"restored machine created":       {changed.Create(event.CreateEvent{Object: carrying}), true},
-		"a machine gets its data":        {changed.Update(event.UpdateEvent{ObjectOld: fresh, ObjectNew: carrying}), true},
-		"machine unchanged":              {changed.Update(event.UpdateEvent{ObjectOld: carrying, ObjectNew: carrying}), false},
-		"machine with data deleted":      {changed.Delete(event.DeleteEvent{Object: carrying}), true},
+		"restored machine created":       {changed.Create(event.CreateEvent{Object: withData}), true},
+		"a machine gets its data":        {changed.Update(event.UpdateEvent{ObjectOld: fresh, ObjectNew: withData}), true},
+		"machine unchanged":              {changed.Update(event.UpdateEvent{ObjectOld: withData, ObjectNew: withData}), false},
+		"machine with data deleted":      {changed.Delete(event.DeleteEvent{Object: withData}), true},
 		"machine without data deleted":   {changed.Delete(event.DeleteEvent{Object: fresh}), false},
 		"TalosConfig deleted":            {changed.Delete(event.DeleteEvent{Object: config}), true},
 		"data Secret deleted":            {changed.Delete(event.DeleteEvent{Object: data}), true},
@@ -405,7 +416,7 @@ func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 		})
 	}
 
-	for _, object := range []client.Object{fresh, carrying, config, data} {
+	for _, object := range []client.Object{fresh, withData, config, data} {
 		NewWithT(t).Expect(ClusterOfBundleUser(object)).To(Equal("c"))
 	}
 }

@@ -152,7 +152,8 @@ func machineWithData() client.Object {
 }
 
 // A new Cluster must not use Secrets left by a deleted Cluster of the same name that are still awaiting garbage
-// collection. A Cluster restored from a backup adopts them, because its machines already use them.
+// collection. A Cluster restored from a backup adopts them, because its machines already use them. earlier makes the
+// deleted Cluster a Secret's owner, and d.fault checks an error's reason and text.
 func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 	t.Run("leftover bundle", func(t *testing.T) {
 		d := newKeeperFixture(t, nil)
@@ -256,8 +257,9 @@ func TestConcurrentlyCreatedBundleIsUsed(t *testing.T) {
 	d.Expect(d.secret("c-ca").Data["tls.crt"]).To(Equal(bundle.Certs.K8s.Crt))
 }
 
-// Two workers that add missing metadata to an adopted bundle neither undo nor fail on each other's changes. The
-// cluster's contract is pinned once.
+// Reconcile workers may concurrently adopt a user's bundle Secret: own adds its owner and label, and pins the config
+// contract in its last argument, if any. Writes from a stale copy must succeed if they agree. The first pin, v1.13,
+// must stay, and a worker that has not seen it must get a conflict for another contract.
 func TestConcurrentBundleAdoptionsPinTheConfigContractOnce(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle(func(secret *corev1.Secret) {
@@ -272,7 +274,7 @@ func TestConcurrentBundleAdoptionsPinTheConfigContractOnce(t *testing.T) {
 
 	d.Expect(d.keeper.own(t.Context(), clusterC(), stale.DeepCopy(), "v1.13")).To(Succeed())
 	d.Expect(d.keeper.own(t.Context(), clusterC(), stale.DeepCopy(), "v1.13")).To(Succeed())
-	d.Expect(d.keeper.own(t.Context(), clusterC(), d.secret("c-talos"), "v1.14")).To(Succeed(), "who has seen the pin has chosen by it")
+	d.Expect(d.keeper.own(t.Context(), clusterC(), d.secret("c-talos"), "v1.14")).To(Succeed(), "a caller that has seen the pin does not change it")
 
 	// The worker with the stale bundle was about to render with a different config contract.
 	err := d.keeper.own(t.Context(), clusterC(), stale.DeepCopy(), "v1.14")
@@ -308,6 +310,7 @@ func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	fault, _ := errors.AsType[*FaultError](err)
 	d.Expect(fault.Again).To(BeTrue())
 
+	// A rejection that quotes the content is reported without its text.
 	var token string
 
 	d = newKeeperFixture(t, func(object client.Object) error {
@@ -331,6 +334,7 @@ func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	d.Expect(token).NotTo(BeEmpty())
 	d.Expect(err.Error()).NotTo(ContainSubstring(token))
 
+	// An unavailable server is no rejection, so its error has no reason for a condition.
 	d = newKeeperFixture(t, func(client.Object) error { return apierrors.NewServiceUnavailable("later") })
 
 	_, err = d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
@@ -338,6 +342,8 @@ func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	d.Expect(ReasonOf(err)).To(BeEmpty())
 }
 
+// One CA Secret comes from another bundle. Maintaining the Secrets (keep) must report the conflict and write nothing,
+// not even the bundle's missing owner and label, because it is unknown which of the two is right.
 func TestNoSecretIsWrittenWhileACASecretConflictsWithTheBundle(t *testing.T) {
 	for _, name := range secrets.AuthorityNames("c") {
 		t.Run(name, func(t *testing.T) {
@@ -357,6 +363,8 @@ func TestNoSecretIsWrittenWhileACASecretConflictsWithTheBundle(t *testing.T) {
 	}
 }
 
+// The API server rejects an event note over 1024 bytes. A longer error must be cut, and not inside a two-byte
+// character.
 func TestLongErrorIsTruncatedInTheEvent(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	const longest = 1024

@@ -8,8 +8,9 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// A running cluster gets the user's secrets bundle and its derived Secrets even if all machines have bootstrap data. A
-// new cluster gets them with its first machine.
+// The user's secrets bundle, "mine", is normally copied when the first machine is rendered, so a new cluster gets no
+// write here. An initialized cluster may never render another machine, so Keep itself must copy the bundle and derive
+// the other Secrets.
 func TestUserBundleIsCopiedForARunningCluster(t *testing.T) {
 	config := copying("mine")
 	config.Spec.ClusterName = "c"

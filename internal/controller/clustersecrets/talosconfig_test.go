@@ -82,6 +82,8 @@ func TestTalosconfigStaysValidAfterClockJumps(t *testing.T) {
 	}
 }
 
+// The bundle's Talos CA is replaced directly, without the rotation steps. Maintaining the Secrets (keep) must reissue
+// the talosconfig from the new CA, and keep the old one under another key.
 func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
 	d := settled(t)
 	secret := d.secret("c-talos")
@@ -108,6 +110,8 @@ func TestTalosconfigIsReissuedAfterCARotation(t *testing.T) {
 	d.Expect(d.secret("c-talosconfig").Data).To(HaveKeyWithValue(secrets.PreviousTalosconfigKey, working))
 }
 
+// The talosconfig is past half its lifetime and due for renewal, but its Secret is immutable. Instead of attempting a
+// write, keep must return an error that tells the user to delete it.
 func TestImmutableTalosconfigIsNotUpdated(t *testing.T) {
 	d := settled(t)
 	d.change("c-talosconfig", func(secret *corev1.Secret) { secret.Immutable = new(true) })
@@ -150,7 +154,7 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 	d.bundle()
 
 	read := func() *clientconfig.Context { return d.talosconfig().Contexts["c"] }
-	kept := func(writes int, endpoints ...string) {
+	expectAfterKeep := func(writes int, endpoints ...string) {
 		t.Helper()
 
 		d.writes = 0
@@ -162,11 +166,11 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 		d.Expect(d.writes).To(Equal(writes))
 		d.Expect(slices.Equal(read().Endpoints, endpoints)).To(BeTrue(), "%v", read().Endpoints)
 	}
-	say := func(endpoints ...string) {
+	configure := func(endpoints ...string) {
 		config.Spec.TalosAPI.Endpoints = endpoints
 		d.Expect(d.client.Update(t.Context(), config)).To(Succeed())
 	}
-	write := func(endpoints ...string) {
+	editSecret := func(endpoints ...string) {
 		parsed := d.talosconfig()
 		parsed.Contexts["c"].Endpoints = endpoints
 
@@ -175,32 +179,33 @@ func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 		d.change("c-talosconfig", func(secret *corev1.Secret) { secret.Data[secrets.TalosconfigKey] = data })
 	}
 
-	kept(5, "talos.example.com", "192.0.2.1:50001")
+	// The first five writes create the three CA Secrets, the service account key and the talosconfig.
+	expectAfterKeep(5, "talos.example.com", "192.0.2.1:50001")
 
 	key := read().Key
 
-	say("lb.example.com")
-	kept(1, "lb.example.com")
+	configure("lb.example.com")
+	expectAfterKeep(1, "lb.example.com")
 	d.Expect(read().Key).To(Equal(key))
 	d.Expect(d.events.Events).To(BeEmpty(), "there is no new certificate")
 
-	write("192.0.2.9")
-	say("talos.example.com")
-	kept(0, "192.0.2.9")
+	editSecret("192.0.2.9")
+	configure("talos.example.com")
+	expectAfterKeep(0, "192.0.2.9")
 
 	// Removing the custom endpoints restores those of the TalosClusterConfig.
-	write()
-	kept(1, "talos.example.com")
+	editSecret()
+	expectAfterKeep(1, "talos.example.com")
 
-	say()
-	kept(1)
+	configure()
+	expectAfterKeep(1)
 
-	write("192.0.2.9")
-	kept(0, "192.0.2.9")
+	editSecret("192.0.2.9")
+	expectAfterKeep(0, "192.0.2.9")
 
 	// A user-owned talosconfig is never modified, even if incomplete.
-	write()
+	editSecret()
 	d.change("c-talosconfig", func(secret *corev1.Secret) { delete(secret.Annotations, secrets.IssuedCertificateAnnotation) })
-	say("talos.example.com")
-	kept(0)
+	configure("talos.example.com")
+	expectAfterKeep(0)
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A Machine or MachinePool of Cluster c uses its secrets bundle once it has bootstrap data or a Node. firstUser names
+// one for an error message, and must choose deterministically: Machines first, then by name.
 func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
 	machine := func(name, cluster string, change func(*clusterv1.Machine)) clusterv1.Machine {
 		made := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: clusterv1.MachineSpec{ClusterName: cluster}}

@@ -73,9 +73,9 @@ func (w *workers) counts() map[string]int {
 	return maps.Clone(w.started)
 }
 
-// Reconciles in the namespaces "first" and "second" block until release is closed. Each must get only a share of the
-// workers, so that all 100 reconciles of "fast" still run. The method counts returns how many reconciles each namespace
-// has started.
+// Reconciles in the namespaces "first" and "second" block until release is closed. With a concurrency of 10, the first
+// may run 10 and the second only 5, so that all 100 reconciles of "fast" still run. add takes a namespace, a name
+// prefix, a number of requests and their priority; counts returns how many each namespace has started.
 func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)
@@ -115,7 +115,9 @@ func TestWaitingRequestsKeepTheirPriorityAndRunOnce(t *testing.T) {
 	})
 }
 
-// An event during a reconcile queues its object again, which must then wait for its turn.
+// An event during a reconcile queues its object again, which must then wait behind the objects that were already
+// queued. One reconcile runs at a time, and each send on release ends it. add takes a namespace, a name prefix, a
+// number of requests and their priority.
 func TestBusyObjectDoesNotStarveTheOthersOfItsNamespace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)
@@ -138,7 +140,8 @@ func TestBusyObjectDoesNotStarveTheOthersOfItsNamespace(t *testing.T) {
 	})
 }
 
-// More slow namespaces than workers must not lose a request.
+// With a concurrency of 2, twenty namespaces each queue 30 requests at one of two priorities, and all block until
+// release is closed. No request may be lost while it waits for its namespace's share.
 func TestEveryRequestOfManyNamespacesRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, 2)

@@ -22,6 +22,8 @@ func patchList(all ...metav1.ObjectMeta) *bootstrapv1.TalosConfigPatchList {
 	return list
 }
 
+// metaOf takes a name, a UID and a generation. The cache returns the same parsed patch while those are unchanged, even
+// after serving another namespace, and parses a new generation again.
 func TestUnchangedPatchIsParsedOnce(t *testing.T) {
 	g := NewWithT(t)
 	cache := newPatchCache()
@@ -34,6 +36,8 @@ func TestUnchangedPatchIsParsedOnce(t *testing.T) {
 	g.Expect(second[1].Object().Generation).To(BeEquivalentTo(2))
 }
 
+// Once a patch is no longer in its namespace's list with the same UID and generation, the cache must drop its parsed
+// form, so that the garbage collector clears the weak pointer. metaOf takes a name, a UID and a generation.
 func TestCacheReleasesOutdatedPatches(t *testing.T) {
 	for name, next := range map[string]*bootstrapv1.TalosConfigPatchList{
 		"edited":    patchList(metaOf("a", "1", 2)),

@@ -35,6 +35,8 @@ func TestAJoinedMachineWithoutAVersionHasThatOfItsKubelet(t *testing.T) {
 		HaveField("Machine.KubernetesVersion", "v1.34.3"), HaveField("Machine.KubernetesVersion", "v1.35.4")))
 }
 
+// The newest control-plane version of Cluster c is v1.35.10, although v1.35.9 sorts later as text. The Machine with
+// v1.36.0 is a worker, and does not count.
 func TestControlPlaneVersionsAreComparedAsNumbers(t *testing.T) {
 	machines := make([]clusterv1.Machine, 4)
 	for i, version := range []string{"v1.36.0", "v1.35.9", "v1.35.10", "v1.35.8"} {

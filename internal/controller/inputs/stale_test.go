@@ -50,7 +50,9 @@ func at(version string) interceptor.Funcs {
 	}}
 }
 
-// A cache that lacks an object or has an older version is stale. One that is ahead of the API server's list is not.
+// StaleInput compares the cache with a live list, and names the first object that the cache lacks, has in an older
+// version, or should no longer have. A cache that is ahead of the list is not stale. patch takes a name, a UID and a
+// generation.
 func TestStaleCacheIsDetected(t *testing.T) {
 	elsewhere := patch("elsewhere", "e", 1)
 	elsewhere.SetNamespace("other")

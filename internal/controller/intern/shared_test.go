@@ -20,6 +20,8 @@ func sameMap(a, b map[string]string) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 
+// To save memory in the cache, equal strings share one copy; sameText compares their addresses. A string longer than
+// maxTextLength is returned as is, and not added to the pool.
 func TestEqualStringsAreShared(t *testing.T) {
 	shared := NewShared()
 	first := shared.Text(strings.Clone("cluster"))
@@ -62,6 +64,8 @@ func TestEqualMapsAreShared(t *testing.T) {
 	check.Equal(t, map[string]string{"cluster": "c", "pool": "p"}, first)
 }
 
+// Values that never repeat, such as Machine names, must not make the pool leak memory. It stays within its limits on
+// entries and then on bytes, and still returns correct, shared values.
 func TestUniqueValuesDoNotGrowThePoolWithoutBound(t *testing.T) {
 	shared := NewShared()
 

@@ -9,6 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// The metadata cache keeps an object's identity, the cluster name and move labels, and only the annotations that the
+// caller lists. In particular it drops kubectl's last-applied annotation, which holds a Secret's values.
 func TestCacheStripsUnusedMetadata(t *testing.T) {
 	g := NewWithT(t)
 

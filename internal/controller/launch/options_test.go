@@ -10,6 +10,8 @@ import (
 	"sigs.k8s.io/cluster-api/feature"
 )
 
+// The reconcilers need these two Cluster API feature gates to wait for their own writes. A flag that disables one is
+// accepted, so that the manager still starts, but keepCacheGatesOn turns it back on.
 func TestFeatureGatesThatPreventStaleReadsCannotBeTurnedOff(t *testing.T) {
 	for _, gate := range []featuregate.Feature{feature.ReconcilerRateLimiting, feature.PriorityQueue} {
 		t.Run(string(gate), func(t *testing.T) {

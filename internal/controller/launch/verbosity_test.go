@@ -13,6 +13,8 @@ import (
 	"k8s.io/klog/v2"
 )
 
+// From level 8, client-go logs request bodies, which include Secrets. Like the --v flag, the endpoint that changes the
+// level at run time must accept at most 7.
 func TestLogLevelEndpointHasTheSameMaximumAsTheFlag(t *testing.T) {
 	g := NewWithT(t)
 

@@ -62,7 +62,9 @@ func TestMetricsFollowPrometheusConventions(t *testing.T) {
 
 const namespace = "tenant"
 
-// The inventory metrics are computed from the cache and cover every state of a cluster's secrets.
+// The inventory metrics count cached objects by condition, and report the state of each cluster's secrets bundle and
+// when its certificates expire. Each expected series is its name, its label values and its value. config returns a
+// TalosConfig of Cluster c, and the argument of cluster is whether it is initialized.
 func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 	bundle, crippled := newBundle(t), newBundle(t)
 	crippled.TrustdInfo.Token = ""

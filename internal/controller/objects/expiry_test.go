@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
+// A disruptive write is valid only for expiry.Limit after its safety checks ran (checked). A write that hangs is
+// canceled at exactly that time, and one whose checks are already older is not sent.
 func TestWriteIsCanceledWhenItsVerdictExpiresAndNotSentAfterwards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)

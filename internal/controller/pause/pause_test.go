@@ -37,6 +37,9 @@ func newConfig(t *testing.T) (client.WithWatch, *bootstrapv1.TalosConfig) {
 	return api, config
 }
 
+// Ensure replaces Cluster API's EnsurePausedCondition, so both run side by side while the Cluster and the object are
+// paused and unpaused. They must write the same condition at the same steps. Ensure returns the resource version that
+// it wrote, and stops the reconcile if the object is paused or was written.
 func TestEnsureWritesTheConditionAsClusterAPIDoes(t *testing.T) {
 	g := NewWithT(t)
 
@@ -71,6 +74,8 @@ func TestEnsureWritesTheConditionAsClusterAPIDoes(t *testing.T) {
 	}
 }
 
+// Ensure gets a stale copy of an object whose stored status has since gained a condition. Its write must conflict
+// instead of dropping that condition. It then stops the reconcile without an error, and returns no resource version.
 func TestEnsureDoesNotOverwriteANewerStatus(t *testing.T) {
 	g := NewWithT(t)
 

@@ -65,8 +65,9 @@ func TestStorageCheckBeforeAResetIsWaivedByPolicyOrForADiscardedControlPlaneMach
 	}
 }
 
-// A Machine is protected if it has had storage hooks, which leave the condition StorageEvacuated, or if a TalosStorage
-// governs it.
+// If Longhorn's state cannot be read, a host's reset waits only if its Machine is protected and the cluster was ever
+// initialized. A Machine is protected if it has had storage hooks, which leave the condition StorageEvacuated, or if a
+// TalosStorage governs it.
 func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 	const (
 		protected   = "status: {conditions: [{type: " + controlplanev1.MachineStorageEvacuatedCondition + `, status: "True"}]}`
@@ -96,6 +97,8 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 	NewWithT(t).Expect(governed.obstacle(unreadable, &storagetest.Source{})).NotTo(BeEmpty())
 }
 
+// A reset would erase the local volume on node w1, so it must wait even if the Machine has no storage hooks. It
+// proceeds if the user has turned that check down or off, or has accepted the loss of that volume.
 func TestLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 	volume, claim := storagetest.LocalVolume("db", "w1")
 	source := &storagetest.Source{Objects: []storagetest.Object{storagetest.Node("w1"), volume, claim}}

@@ -24,7 +24,8 @@ type managerWith struct {
 
 func (m managerWith) GetControllerOptions() config.Controller { return m.options }
 
-// Cluster API's builder hands the queue its own rate limiter, which here would wait an hour.
+// Cluster API's builder hands the queue its own rate limiter, which here would wait an hour. With every kind of queue,
+// Within must cap the delay at 50 ms. Otherwise the queue is shut down after ten seconds, which Get reports.
 func TestFailuresAreRetriedWithinTheMaximumDelay(t *testing.T) {
 	tests := map[string]struct {
 		manager config.Controller

@@ -9,6 +9,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
+// To tell whether an update changed the field that an error names, the webhook looks the error's path up in the old and
+// the new object. A list item is selected by its index or its key. A path that does not exist yields its deepest
+// existing parent.
 func TestFieldPathResolvesToItsValueOrItsNearestExistingParent(t *testing.T) {
 	var object map[string]any
 
@@ -50,6 +53,8 @@ func TestNumberOfAdmissionWarningsIsCapped(t *testing.T) {
 	g.Expect(capWarnings(many[:maxWarnings])).To(HaveLen(maxWarnings))
 }
 
+// To limit an object's size without parsing it, countValues counts the commas outside strings, plus one. Escaped quotes
+// and backslashes must not confuse it about where a string ends.
 func TestCountOfJSONValuesIgnoresCommasInsideStrings(t *testing.T) {
 	for text, want := range map[string]int{
 		`{}`:                            1,

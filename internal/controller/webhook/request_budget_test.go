@@ -46,6 +46,7 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 		return answer
 	}
 
+	// The first large request blocks in the handler, and holds most of the budget.
 	const large = 3 << 20
 
 	first := make(chan *httptest.ResponseRecorder, 1)
@@ -57,6 +58,7 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 	g.Expect(ask(t.Context(), 1000, "").Code).To(Equal(http.StatusOK), "an ordinary request beside it")
 	g.Expect(entered).To(Receive(Equal(int64(1000))))
 
+	// A second large request must queue, without delaying ordinary ones.
 	queued, leaveQueue := context.WithCancel(t.Context())
 	last := make(chan *httptest.ResponseRecorder, 1)
 
@@ -78,6 +80,7 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 	}
 
 	g.Expect(last).NotTo(Receive())
+	// A waiting request that is canceled or times out gets a 503, and never reaches the handler.
 	leaveQueue()
 	g.Eventually(last).Should(Receive(HaveField("Code", http.StatusServiceUnavailable)))
 
@@ -89,10 +92,11 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 	g.Expect(refused.Body.String()).To(ContainSubstring("too many concurrent admission requests: try again"))
 	g.Expect(entered).NotTo(Receive(), "it was not read")
 
+	// Once the first request ends, the budget is free again.
 	close(leave)
 	g.Eventually(first).Should(Receive(HaveField("Code", http.StatusOK)))
-	g.Expect(ask(t.Context(), large, "").Code).To(Equal(http.StatusOK), "there is room again")
-	g.Expect(ask(t.Context(), 7<<20, "").Code).To(Equal(http.StatusOK), "what is larger than the room has it for itself")
+	g.Expect(ask(t.Context(), large, "").Code).To(Equal(http.StatusOK), "the budget is free again")
+	g.Expect(ask(t.Context(), 7<<20, "").Code).To(Equal(http.StatusOK), "a request larger than the whole budget runs alone")
 }
 
 // A client that announces a large request and sends nothing holds the budget only briefly. A fully sent request gets more time.
@@ -136,6 +140,7 @@ func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 			start(server)
 			t.Cleanup(server.Close)
 
+			// This request claims the whole budget, and never sends its body.
 			silence, end := io.Pipe()
 			t.Cleanup(func() { _ = end.Close() })
 
@@ -153,6 +158,7 @@ func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 
 			g.Eventually(entered, time.Minute).Should(Receive())
 
+			// These requests get the budget once that read times out, and their handler may then outlast the read timeout.
 			for range 2 { // the second reuses the connection
 				answer, err := server.Client().Post(server.URL, "", bytes.NewReader(make([]byte, large)))
 				g.Expect(err).NotTo(HaveOccurred())

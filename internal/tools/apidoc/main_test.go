@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// The API reference has one Markdown row per field, with its path, type, description and validation rules. Characters
+// that would break the table are escaped, and a label selector is named instead of expanded.
 func TestSchemaFieldsAreWrittenAsTableRows(t *testing.T) {
 	const source = `
 properties:

@@ -60,9 +60,9 @@ func TestTheTableAgreesWithTheKubernetesThatWeBuild(t *testing.T) {
 	}
 }
 
-// The table states that a gate is locked to a value, or removed, only if that holds in every patch release of the
-// minor. Otherwise the cell is "-" (noClaim), and a gate with no such statement has no row. Each minor lists the gates
-// of its releases.
+// The table states that a feature gate is locked to a value, or removed, only if that holds in every patch release of
+// the minor. Otherwise the cell is "-" (noClaim), and a gate with no such statement has no row. The input lists each
+// Kubernetes minor with the gates of its releases; the first only shows which gates once existed.
 func TestAClaimHoldsForEveryReleaseOfItsMinor(t *testing.T) {
 	t.Parallel()
 

@@ -72,6 +72,8 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 		})
 	}
 
+	// The release has the cluster templates, with the one for hosts as the default, and a clusterctl config that points to
+	// GitHub.
 	for _, template := range []string{
 		"cluster-template-hosts.yaml",
 		"cluster-template-metal3.yaml", "cluster-template-proxmox.yaml", "cluster-template-vsphere.yaml", "cluster-template-hetzner.yaml",
@@ -95,6 +97,7 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 		}
 	}
 
+	// A local clusterctl repository keeps both versions, and also has the simulated provider.
 	options.Output = filepath.Join(output, "repository")
 	for _, options.Version = range []string{"v0.1.0", "v0.1.1"} {
 		check.NoError(t, WriteRepository(t.Context(), options))
@@ -133,7 +136,8 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	check.Equal(t, want, entries)
 }
 
-// An image holds only its manager, and no test can reach a server with a public certificate.
+// An image holds only its manager, so the binary itself must embed the public root CAs and the time zone database. No
+// test can reach a server with a public certificate, so this one checks the imports.
 func TestEveryManagerEmbedsThePublicCAsAndTheTimeZones(t *testing.T) {
 	for _, provider := range providers {
 		if provider.RepositoryOnly {

@@ -26,8 +26,8 @@ cluster:
     contents: '{apiVersion: batch/v1, kind: Job, spec: {image: other, template: {spec: {initContainers: [{image: "example.com/init:v1"}]}}}}'
 `
 
-// The config controlPlane has a static pod with an init container, disables kube-proxy, and downloads manifests from
-// URLs. The list must have the pod's images, the defaults of the boot version, and the target version's installer.
+// The config controlPlane has a static pod and an inline Job, disables kube-proxy, and downloads manifests from URLs.
+// The list must have their containers' images, the defaults of the boot version, and the target version's installer.
 // Talos v1.13.99 is unknown, so its four default images are listed as Unknown.
 func TestImagesOfAMachineConfigAreCollected(t *testing.T) {
 	g := NewWithT(t)

@@ -52,6 +52,9 @@ var sequences = map[string][]string{
 	"two edits of one object in copies": {"a " + withoutGit, "b echo 3 >pool.yaml", "b up", "a echo 4 >pool.yaml", "a up asks about pool"},
 }
 
+// up must reject a checkout that would revert a colleague's applied edit, but accept one that has seen that edit and
+// changed it on purpose. Three Git clones, a, b and c, share one cluster. Each entry of sequences is a list of steps,
+// each a shell command or a run of up in one clone, and team.step checks the outcome that the step states.
 func TestOnlyAFolderThatNeverHadTheAppliedVersionIsOlder(t *testing.T) {
 	for name, steps := range sequences {
 		t.Run(name, func(t *testing.T) {
@@ -68,6 +71,9 @@ func TestOnlyAFolderThatNeverHadTheAppliedVersionIsOlder(t *testing.T) {
 	}
 }
 
+// The history of applied versions is stored with the state, so it must be bounded. After many runs that each change one
+// object and replace another, it keeps only the last versions of the first, and a limited number of removed objects.
+// remembered is that limit.
 func TestHistoryStaysSmall(t *testing.T) {
 	g := NewWithT(t)
 	h := &History{}

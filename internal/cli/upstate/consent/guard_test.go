@@ -20,6 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
+// During up, the guard sees each write as an old and a new object, where nil is a deletion. It rejects a write that
+// would start a deletion, reboot, formatting or CA rotation until the user has accepted it for that host or cluster.
+// Wanted lists the rejected ones for the prompt.
 func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	g := NewWithT(t)
 	idle := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "m", Labels: map[string]string{infrastructurev1.HostLabel: "h"}}}
@@ -46,6 +49,7 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	g.Expect(guard.Admits(idle, running(nodeops.StepRestore, nodeops.Work{Impact: nodeops.ImpactReboot}))).To(BeTrue(), "the end of a reboot")
 	g.Expect(guard.Admits(rotating, rotating)).To(BeTrue(), "a rotation that has started")
 
+	// Consent for other subjects does not count.
 	guard.Accept(consent.Set{{Kind: consent.Reboots, Subject: "other"}: true, {Kind: consent.Shrinks, Subject: "workers"}: true})
 	g.Expect(admitted()).To(HaveEach(false))
 	g.Expect(guard.Wanted().String()).To(And(ContainSubstring("Deletes the Machine of h (m)"), ContainSubstring("Reboots h\n")))
@@ -55,8 +59,9 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	g.Expect(guard.Wanted()).To(BeEmpty())
 }
 
-// The real life cycle of a host runs behind the guard, while its disks and its address are edited, and runs are
-// declined or interrupted.
+// A host's real state machine (hosts.Next) runs behind the consent guard, while random events edit its disks and
+// address, delete its Machine, restart the run or accept the prompt. Every install and reset must affect only disks
+// that the current run has accepted, by name and at the host's current address.
 func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 	g := NewWithT(t)
 	calls := map[hosts.Call]int{}
@@ -83,8 +88,10 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 			case 3:
 				s.Claimant = hosts.Claimant{HostMachine: hosts.Deleting, Machine: hosts.Deleting, Drained: true}
 			case 4:
+				// The Machine no longer exists.
 				s.Claimant = hosts.Claimant{}
 			case 5:
+				// A new run has no consent yet.
 				guard = consent.NewGuard("lab")
 				accepted = ""
 			case 6, 7, 8:
@@ -135,6 +142,8 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 
 const isContainer, clusterIsDeleted, clusterStays = true, true, false
 
+// The prompt lists only disks that are really erased. An install in a container erases none. A host is retained without
+// a reset when its whole cluster is deleted, but reset when only its Machine is.
 func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
 	g := NewWithT(t)
 	host := &infrastructurev1.TalosHost{}

@@ -10,6 +10,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
+// Save writes a temporary file and renames it. With that file linked to /dev/full, the save must fail with an
+// explanation and leave the earlier record readable.
 func TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause(t *testing.T) {
 	if _, err := os.Stat("/dev/full"); err != nil {
 		t.Skip("the system has no /dev/full")

@@ -16,6 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
+// An Archive is a copy of up's state: its record, and its objects by etcd key, in protobuf or JSON. It must survive
+// encoding, and be rejected if it is truncated or from a newer minor release.
 func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
 	g := NewWithT(t)
 	state := &State{version: "v0.2.0"}
@@ -39,6 +41,7 @@ func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
 	g.Expect(state.Decode(encoded[:len(encoded)/2])).Error().To(HaveOccurred())
 	g.Expect((&State{version: "v0.1.0"}).Decode(encoded)).Error().To(MatchError(ContainSubstring("install v0.2.1 or later")))
 
+	// A Reader serves those objects without an API server, by kind, namespace and label.
 	reader := Reader{Objects: archive.Objects, Scheme: clientgoscheme.Scheme}
 	secrets := &corev1.SecretList{}
 

@@ -17,6 +17,8 @@ var cluster = &clusterv1.Cluster{
 	Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "2001:db8::10"}},
 }
 
+// record is the state file, and version is the release that opens it. A state is rejected if it has a newer format, is
+// from a newer minor release, or is damaged. Patch releases and untagged builds are not compared.
 func TestStateFileThatIsTruncatedOrFromANewerReleaseIsRejected(t *testing.T) {
 	for name, test := range map[string]struct{ record, version, wantErr string }{
 		"format 1":            {record: `{"format":1,"version":"v0.1.0","created":true}`, version: "v0.2.0"},
@@ -84,6 +86,9 @@ func TestBinaryMissingFromTheComponentsDirectoryIsNamedInTheError(t *testing.T) 
 	g.Expect(Components(dir).check()).To(Succeed())
 }
 
+// A state directory is named after the Cluster's namespace, name and endpoint, here default, lab and 2001:db8::10. To
+// detect an edited endpoint, Siblings lists the other directories of that Cluster, but only those whose cluster was
+// created.
 func TestSiblingsListsStatesOfTheSameClusterWithAnotherEndpoint(t *testing.T) {
 	g := NewWithT(t)
 	root := t.TempDir()

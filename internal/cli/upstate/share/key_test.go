@@ -54,6 +54,9 @@ func TestComputerThatMissedANewKeyAndARotationByAnEarlierReleaseReachesTheCluste
 	g.Expect(s.Given.After(rotated.KeyPEM, time.Now())).To(BeIdenticalTo(s.Given), "its colleagues keep their files")
 }
 
+// A Kubernetes CA rotation must revoke a leaked secrets file. From its first step, the copies of up's state are sealed
+// with a new key, which is written to a new secrets file. Neither the old file nor the old state key may open them, and
+// the new CA must not be derivable from the old file.
 func TestOldSecretsFileOpensNothingThatARotationCreates(t *testing.T) {
 	g := NewWithT(t)
 	stored := nodeopstest.NewBundleSecret()
@@ -89,6 +92,7 @@ func TestOldSecretsFileOpensNothingThatARotationCreates(t *testing.T) {
 		g.Expect(ca.Key).NotTo(Equal(newFile.CA.Key))
 	}
 
+	// A run that is given a file with the rotated CA uses that file's key, without a note.
 	rotated, _ := nodeopstest.OpenBundle(stored)
 	s := withReplacedKey(t, *rotated.Certs.K8s)
 

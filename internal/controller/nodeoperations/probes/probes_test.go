@@ -99,6 +99,8 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 	})
 }
 
+// Every probe is replaced by a fake that records its deadline. Only those that contact servers outside the cluster, a
+// registry, a time server or a resolver, may get the longer OutboundTimeout.
 func TestProbesOfOutsideServersGetMoreTime(t *testing.T) {
 	original := maps.Clone(probeFuncs)
 
@@ -150,6 +152,8 @@ func TestUnreachableAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing
 	})
 }
 
+// A probe of node w1 uses the other Machines that pass its filter and whose Nodes have addresses. Want is their names.
+// If the Nodes cannot be read, that must be an error instead of an empty list.
 func TestPeersAreTheOtherMachinesWithKnownAddresses(t *testing.T) {
 	nodesWithAddresses := func(names ...string) func(*scopetest.Fixture) {
 		var nodes []client.Object

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
+// Remember stores a node's latest assessment, and returns whether the scheduler must run again (Want). Each case
+// changes one field that the plan depends on; an unchanged result must not wake it.
 func TestOnlyANewAssessmentOrHealthWakesTheScheduler(t *testing.T) {
 	scopetest.Variants[bool]{
 		"nothing is new": {Want: false},
@@ -30,6 +32,8 @@ func TestOnlyANewAssessmentOrHealthWakesTheScheduler(t *testing.T) {
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (wakes bool) { return f.Memory.Remember("w1", f.Result) })
 }
 
+// Safety checks are relaxed for a cluster whose API has never served, so NeverServed (Want) must be false on any sign
+// that it has, and on an unreadable bootstrap record. A bootstrap that has only begun is no such sign.
 func TestClusterHasNeverServedUnlessAnythingShowsIt(t *testing.T) {
 	marked := func(key, value string) func(*scopetest.Fixture) {
 		return func(f *scopetest.Fixture) { f.TCP.Annotations[key] = value }
@@ -60,6 +64,8 @@ func TestAPIServersAreThoseOfJoinedControlPlaneMachines(t *testing.T) {
 	})
 }
 
+// The workload cluster is disconnected, which blocks a reboot. The message must name the unreachable API server, not a
+// failed storage check that results from it, and turning storage safety off must not lift the block.
 func TestUnreachableClusterIsReportedAsThatWhetherOrNotLonghornIsChecked(t *testing.T) {
 	const unreachable = "the workload cluster's API server is unreachable"
 
@@ -69,7 +75,8 @@ func TestUnreachableClusterIsReportedAsThatWhetherOrNotLonghornIsChecked(t *test
 	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) string { return checkReboot(t, f).Message })
 }
 
-// Each case adds the worker w2 to a cluster in which one worker may be unavailable, and w1 is about to reboot.
+// By default one worker may be unavailable. Each case describes w2 while w1 is about to reboot, and Want is the reason
+// that blocks the reboot, if any. If w1 is already down too, rebooting it takes nothing more away.
 func TestBudgetCountsTheWorkersThatAreDownOrDisrupted(t *testing.T) {
 	const free, down, busy = "", controlplanev1.NodesUnavailableReason, controlplanev1.OperationQueuedReason
 

@@ -16,6 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
+// The control plane requires an etcd snapshot before an upgrade, and its annotation records one that was taken for this
+// upgrade's target. Check must not block the upgrade or take another.
 func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()
@@ -26,6 +28,8 @@ func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
 	g.Expect(New(f.Scope, nil, "").Check(t.Context(), &nodeops.Machine{Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}})).To(BeZero(), "nothing blocks the upgrade")
 }
 
+// While the control plane's status has no Talos version, a snapshot gets the oldest one that the cluster's Machines
+// report in their OS image. A Machine that reports none is ignored.
 func TestTheMachinesSupplyTheTalosVersionOfASnapshot(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()

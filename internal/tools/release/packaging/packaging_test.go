@@ -60,6 +60,9 @@ func placeholder(t *testing.T, path string) string {
 	return path
 }
 
+// WriteImages builds a multi-platform image for each manager from prebuilt binaries, and pushes it if its last argument
+// is true. It fails without a registry or the binaries. Each image pulled from a local test registry must run its
+// manager as a non-root user.
 func TestImagesAreWrittenAndPushed(t *testing.T) {
 	g := NewWithT(t)
 	o := newOptions(t)
@@ -113,7 +116,9 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 	}
 }
 
-// In the long tier, test/e2e/up runs the real CLI from such an archive.
+// A release archive must match its checksum file, and unpack to an executable CLI, its components and the license. The
+// binaries are placeholders that print their name; in the long tier, test/e2e/up runs the real CLI from such an
+// archive.
 func TestArchiveHasTheCLIWithItsComponentsAndAChecksum(t *testing.T) {
 	g := NewWithT(t)
 	o := newOptions(t)
