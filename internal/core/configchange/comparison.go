@@ -72,7 +72,7 @@ func ReadDifferently(a, b Config, talos version.Talos) []string {
 
 func (c *comparison) loaded() bool { return c.before != nil && c.after != nil }
 
-// load returns the config as Talos reads it, or nil.
+// load parses the config with Talos' machinery. It returns nil if that fails, or if there is no machine section.
 func (c Config) load() config.Config {
 	encoded, err := c.encode()
 	if err != nil {
@@ -99,7 +99,8 @@ func (c *comparison) matters(change Change, r rule) bool {
 	return len(compare(nil, change, running.Value(change), desired.Value(change))) > 0 && !c.onlyMoves(change)
 }
 
-// onlyMoves reports whether Talos reads values that depend on a change, and all of them are equal in both configs.
+// onlyMoves reports whether a change only moves a setting between a legacy field and its document: the change alone
+// would alter values that Talos reads, but with the other changes they are equal in both configs.
 func (c *comparison) onlyMoves(change Change) bool {
 	if !c.mayMove || !c.loaded() {
 		return false

@@ -146,7 +146,8 @@ func (c Config) with(change Change, other Config) Config {
 	return Config{documents: documents}
 }
 
-// copyField returns a copy of fields in which a path has the value that it has in source.
+// copyField returns a copy of fields in which a path has the value that it has in source. If source lacks the path, it
+// is deleted, along with each parent map that becomes empty and that source lacks too.
 func copyField(fields, source map[string]any, path []string) map[string]any {
 	key := path[0]
 	result := map[string]any{}

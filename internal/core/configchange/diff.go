@@ -148,6 +148,7 @@ func Diff(running, desired Config, talos version.Talos, node Node) Changes {
 	}
 
 	c := newComparison(running, desired, talos, node)
+	// Moving a setting to another document takes a removal and at least one other change.
 	c.mayMove = len(changes) > 1 && slices.ContainsFunc(changes, func(change Change) bool { return change.Type == Removed })
 
 	for i, change := range changes {

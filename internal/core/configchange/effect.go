@@ -54,6 +54,7 @@ func (c *comparison) classify(change Change) Change {
 	}
 
 	if change.Effect == None {
+		// Before 1.14, Talos may demand a reboot for an edit of such a field even if it alters no value.
 		change.bootOnly = change.nominal >= Reboot && c.before114(change)
 
 		return change

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -58,7 +59,7 @@ func ChangedObjects(running, desired Config, talos version.Talos, secrets []stri
 		case !reflect.DeepEqual(from, to):
 			fields := changedFields("", from, to)
 			if to["kind"] == "Secret" || confidential[name] != nil {
-				fields = withoutValues(fields)
+				fields = xslices.Map(fields, func(field FieldChange) FieldChange { return FieldChange{Path: field.Path} })
 			}
 
 			changes = append(changes, ObjectChange{Object: name, Type: Modified, Fields: fields})
@@ -78,15 +79,6 @@ func (m Manifest) containsAny(secrets []string) bool {
 
 func keysOfBoth[V any](a, b map[string]V) []string {
 	return sets.List(sets.KeySet(a).Union(sets.KeySet(b)))
-}
-
-func withoutValues(fields []FieldChange) []FieldChange {
-	for i := range fields {
-		fields[i].From = nil
-		fields[i].To = nil
-	}
-
-	return fields
 }
 
 // changedFields lists the differing fields below path. It descends into maps, and into lists that keep their length.

@@ -56,7 +56,7 @@ func (v values) readEncoded(path string, document any) bool {
 	return true
 }
 
-// readVariables reads a list of NAME=value, in which the last assignment to a name wins.
+// readVariables stores a list of NAME=value by name, so that the last assignment wins. It always returns true.
 func (v values) readVariables(path string, variables []string) bool {
 	for _, variable := range variables {
 		name, _, _ := strings.Cut(variable, "=")
@@ -66,7 +66,7 @@ func (v values) readVariables(path string, variables []string) bool {
 	return true
 }
 
-// readPod reads a static pod as the kubelet does, which ignores unknown fields.
+// readPod stores a static pod without the unknown fields that the kubelet ignores. It returns false for an invalid pod.
 func (v values) readPod(path string, fields map[string]any) bool {
 	var pod corev1.Pod
 

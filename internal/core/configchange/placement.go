@@ -16,7 +16,7 @@ type Placement struct{ Labels, Taints map[string]string }
 // PlacementChange leads from one Placement to another. The zero value changes nothing.
 type PlacementChange struct{ From, To Placement }
 
-// DiffPlacement returns the zero value if this build cannot load one of the configs.
+// DiffPlacement returns the Node labels and taints of both configs, or the zero value if one cannot be loaded.
 func DiffPlacement(running, desired Config) PlacementChange {
 	from, fromKnown := running.placement()
 	to, toKnown := desired.placement()

@@ -227,6 +227,8 @@ func (c *comparison) addsItem(change Change) bool {
 	return slices.ContainsFunc(after, func(item any) bool { return !containsValue(before, item) })
 }
 
+// replacesAllCAs reports whether a worker keeps none of the CAs that it accepts, which would move it to another
+// cluster.
 func (c *comparison) replacesAllCAs(change Change) bool {
 	before, after := c.lists(change)
 	anySurvives := slices.ContainsFunc(before, func(ca any) bool { return containsValue(after, ca) })

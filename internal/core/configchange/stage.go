@@ -54,8 +54,8 @@ func changesMinor(running, desired Config, changes Changes) bool {
 	})
 }
 
-// configuresAPIServer reports whether the API server's settings change with its image. It then gets a stage without the
-// kubelet: if an undo restarted the kubelet, that would stop the broken pod only after reaching the API.
+// configuresAPIServer reports whether the API server's settings change along with its image. The kubelet's upgrade must
+// then wait: if an undo restarted the kubelet, it would stop a broken API server pod only after reaching the API.
 func configuresAPIServer(changes Changes) bool {
 	return slices.ContainsFunc(changes.Effective(), func(c Change) bool { return c.Component == NoComponent && changes.upgradedWith(c) == APIServer })
 }

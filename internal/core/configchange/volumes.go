@@ -132,6 +132,7 @@ func (v volume) encrypted(e config.EncryptionConfig) volume {
 
 	v.Cipher = cmp.Or(e.Cipher(), defaultCipher)
 
+	// Talos' default key size, in bits, depends on the cipher.
 	v.KeySize = cmp.Or(e.KeySize(), 256)
 	if v.Cipher == defaultCipher {
 		v.KeySize = cmp.Or(e.KeySize(), 512)

@@ -63,8 +63,10 @@ func bootstrapOnce(p *planner) *Decision {
 	record, inBothCopies := p.record()
 
 	if withData := p.machineWithEtcdData(); withData != nil {
-		if record == nil || !inBothCopies {
-			return do(RecordBootstrap{BootstrapRecord{Machine: recordedOr(record, withData.Name)}}, controlplanev1.PlanRecordingReason,
+		if !inBothCopies {
+			machine := cmp.Or(record, &BootstrapRecord{Machine: withData.Name}).Machine
+
+			return do(RecordBootstrap{BootstrapRecord{Machine: machine}}, controlplanev1.PlanRecordingReason,
 				"Machine %s has etcd data: etcd is bootstrapped", withData.Name)
 		}
 
@@ -79,7 +81,7 @@ func bootstrapOnce(p *planner) *Decision {
 		return callBootstrap(p, *record, inBothCopies)
 	}
 
-	candidate := p.bootstrapCandidate()
+	candidate := lists.First(p.live, (*Machine).hasNoEtcdData) // the oldest
 	if candidate == nil {
 		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notStartedReason())
 	}
@@ -189,7 +191,8 @@ func invalidRecord(p *planner) *Decision {
 	}
 }
 
-// record returns the bootstrap record and whether both copies exist and match.
+// record returns the bootstrap record, or nil, and whether its copies on the TalosControlPlane and on the secrets
+// bundle both exist and match. With two copies, it is done only if both are.
 func (p *planner) record() (*BootstrapRecord, bool) {
 	own := p.ControlPlane.Bootstrap
 	bundle := p.ControlPlane.BundleBootstrap
@@ -231,14 +234,6 @@ func recordDone(p *planner) *Decision {
 		"Recording that the control plane is initialized, so etcd is never bootstrapped again")
 }
 
-func recordedOr(record *BootstrapRecord, machine string) string {
-	if record != nil {
-		return record.Machine
-	}
-
-	return machine
-}
-
 // machineWithEtcdData returns a Machine known to have etcd data, regardless of owner.
 func (p *planner) machineWithEtcdData() *Machine {
 	for i := range p.Machines {
@@ -249,9 +244,6 @@ func (p *planner) machineWithEtcdData() *Machine {
 
 	return nil
 }
-
-// bootstrapCandidate returns the oldest Machine that can be bootstrapped, or nil.
-func (p *planner) bootstrapCandidate() *Machine { return lists.First(p.live, (*Machine).hasNoEtcdData) }
 
 // awaitEtcdDataReports waits for each Machine that may have run etcd to report that it has no etcd data.
 func awaitEtcdDataReports(p *planner) *Decision {

@@ -80,6 +80,8 @@ func endAlarm(p *planner) *Decision {
 	return do(DisarmAlarms{members[0].Host}, controlplanev1.PlanDefragmentingReason, "Ending etcd's alarm NOSPACE, because the databases are below their quota")
 }
 
+// defragmentNext defragments the first etcd member whose database is due, unless that failed recently. It may return
+// nil.
 func defragmentNext(p *planner, due func(etcd.Database) bool) *Decision {
 	for _, m := range p.etcd.Following() {
 		if due(p.etcd.Database(m)) && p.Now.Sub(p.machine(m.Host).DefragmentFailed) > defragmentBackoff {

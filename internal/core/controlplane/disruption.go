@@ -61,8 +61,9 @@ func storageAllows(_ *planner, m *Machine) *Decision {
 	return wait(reason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
 }
 
-// needsSurge reports whether a deleted Machine needs its replacement first, to take its volume replicas or its place in
-// etcd. That requires room within the surge limit, and that every deleted Machine is waiting for storage.
+// needsSurge reports whether to create a replacement before a deleted Machine is gone, because that Machine needs a
+// node for its volume replicas or has already left etcd. The surge limit must allow it, and every deleted Machine must
+// be waiting for storage.
 func (p *planner) needsSurge() bool {
 	return len(p.ours) < p.replicas()+p.surge() &&
 		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode || p.heldOutsideEtcd(m) }) &&

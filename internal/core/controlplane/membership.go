@@ -97,7 +97,8 @@ func removeLateMember(p *planner, m *Machine) *Decision {
 	return removeUnmatchedMember(p, m)
 }
 
-// leaveInTurn calls leaveOne unless another Machine has an in-place operation, so that etcd sees one disruption at a time.
+// leaveInTurn returns leaveOne's decision, or a wait if that would disrupt etcd while another Machine has a node
+// operation. Releasing the hook or removing a dead member disrupts nothing.
 func leaveInTurn(p *planner, m *Machine) *Decision {
 	d := leaveOne(p, m)
 
@@ -309,9 +310,9 @@ func (p *planner) justAdded(member etcd.MemberState) bool {
 // ShutdownWait limits the wait for a shutdown, after which the Machine is released anyway.
 const ShutdownWait = time.Minute
 
-// shutDown stops a deleted node that is still starting, so that it cannot join etcd and break a two-member quorum.
-// Former members do not rejoin, so it skips them. While a member is unmatched, the node stays up to report whether it
-// is its own.
+// shutDown stops a deleted node that is still starting, so that it cannot join etcd and break a two-member quorum. It
+// returns nil if no shutdown is needed or possible, or after ShutdownWait. Former members do not rejoin, so it skips
+// them. While an etcd member is unmatched, the node stays up to report whether it runs that member.
 func shutDown(p *planner, m *Machine) *Decision {
 	if !p.initialized || !m.hasNoEtcdData() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil

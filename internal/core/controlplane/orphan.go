@@ -168,7 +168,8 @@ func liveNode(p *planner, member *etcd.MemberState) string {
 	addresses := etcd.PeerAddresses(member.PeerURLs)
 
 	for _, node := range p.Nodes.Items {
-		if !node.Ready || hasMachine(p, node.Name) {
+		hasMachine := slices.ContainsFunc(p.Machines, func(m Machine) bool { return m.NodeName == node.Name })
+		if !node.Ready || hasMachine {
 			continue
 		}
 
@@ -179,10 +180,6 @@ func liveNode(p *planner, member *etcd.MemberState) string {
 	}
 
 	return ""
-}
-
-func hasMachine(p *planner, node string) bool {
-	return slices.ContainsFunc(p.Machines, func(m Machine) bool { return m.NodeName == node })
 }
 
 func minutes(d time.Duration) string { return fmt.Sprintf("%d minutes", int(d.Minutes())) }

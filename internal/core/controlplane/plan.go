@@ -175,7 +175,8 @@ func finishPlan(p *planner, d Decision) Decision {
 	return d
 }
 
-// note returns an unhealthy Machine's remediation status, even if another phase takes precedence.
+// note returns the remediation status that a phase has set. If none has, it reports the first unhealthy Machine as
+// deferred by d, unless the control plane is deleted, paused or held elsewhere.
 func (p *planner) note(d Decision) *RemediationNote {
 	if p.remediation != nil || p.ControlPlane.Deleting || d.Reason == controlplanev1.PlanPausedReason || d.Reason == controlplanev1.PlanHeldElsewhereReason {
 		return p.remediation
@@ -188,7 +189,8 @@ func (p *planner) note(d Decision) *RemediationNote {
 	return nil
 }
 
-// mergeHeldWaits merges the waits recorded by hold, and last if it is a wait, with the first reason and shortest delay.
+// mergeHeldWaits combines the waits in p.held, and last if it is a wait too, into one. The result has the first reason,
+// all distinct messages and the shortest requeue delay.
 func mergeHeldWaits(p *planner, last Decision) Decision {
 	all := p.held
 	if _, waits := last.Action.(Wait); waits {
@@ -343,9 +345,7 @@ func (p *planner) untilRollout() time.Duration {
 	return restInterval
 }
 
-func (p *planner) replicas() int {
-	return int(ptr.Deref(p.ControlPlane.Spec.Replicas, 1))
-}
+func (p *planner) replicas() int { return int(ptr.Deref(p.ControlPlane.Spec.Replicas, 1)) }
 
 // oldest orders Machines by age, then by name.
 func oldest(a, b *Machine) int {

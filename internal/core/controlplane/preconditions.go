@@ -133,6 +133,7 @@ func topologySettled(p *planner, _ *Machine) *Decision {
 	return wait(controlplanev1.PlanWaitingForTopologyReason, "The topology of Cluster %s is about to set version %s", p.Cluster.Name, cmp.Or(step, topology))
 }
 
+// noMachineDeleting waits while a Machine is being deleted. A creation (m is nil) goes ahead if that deletion needs it.
 func noMachineDeleting(p *planner, m *Machine) *Decision {
 	if len(p.leaving) == 0 || (m == nil && (p.lastMachineDeleting() || p.needsSurge())) {
 		return nil
@@ -319,7 +320,7 @@ func (m *Machine) causeRank(condition string) int {
 // StartWait is the time allowed for a server to install, boot, and join etcd and Kubernetes.
 const StartWait = 10 * time.Minute
 
-// isNew reports whether m was created less than StartWait ago. If clock skew dates its deletion earlier, that counts.
+// isNew reports whether m is younger than StartWait. Its age counts from its deletion if clock skew dates that earlier.
 func (p *planner) isNew(m *Machine) bool {
 	start := m.Created
 	if m.Deletion != nil && m.Deletion.Since.Before(start) {

@@ -90,6 +90,7 @@ func whyNotReplaceable(p *planner, m *Machine) *rejection {
 	return nil
 }
 
+// replaceUnhealthy records m's remediation on the control plane, and deletes m once the record names it.
 func replaceUnhealthy(p *planner, m *Machine) *Decision {
 	record := p.ControlPlane.Remediation
 	message := fmt.Sprintf("Replacing unhealthy Machine %s", m.Name)
@@ -283,8 +284,7 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 
 // replacementFirst defers remediating m until the previously remediated Machine is replaced, unless m prevents that.
 func replacementFirst(p *planner, m *Machine) *rejection {
-	// If a Machine is still being deleted, it waits for a new member (see noOtherDeletion), which cannot be added until
-	// m is gone.
+	// A deletion that noOtherDeletion has let pass waits for a new etcd member, which cannot join until m is gone.
 	record := p.pendingReplacement()
 	if record == nil || p.hasOnlyDeadMembers(m) || len(p.leaving) > 0 {
 		return nil

@@ -27,9 +27,7 @@ func APIRemovalOf(spec *controlplanev1.TalosControlPlaneSpec, from, to string) A
 }
 
 // NeedsCheck reports whether the minor version rises, and the user has not accepted what it removes.
-func (r APIRemoval) NeedsCheck() bool {
-	return r.Removes(r.to.Minor())
-}
+func (r APIRemoval) NeedsCheck() bool { return r.Removes(r.to.Minor()) }
 
 // Removes reports whether the upgrade reaches a minor version whose API removals the user has not accepted.
 func (r APIRemoval) Removes(minor uint64) bool {

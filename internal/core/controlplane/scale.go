@@ -49,8 +49,6 @@ func planRollout(p *planner) *Decision {
 
 // outdated returns the Machines to replace. It also records a wait for outdated Machines that are not to be replaced.
 func (p *planner) outdated() []*Machine {
-	strategy := p.strategy()
-
 	var replace, inPlace, stuck []*Machine
 
 	for _, m := range p.live {
@@ -66,7 +64,7 @@ func (p *planner) outdated() []*Machine {
 	}
 
 	switch {
-	case len(stuck) > 0 && strategy.Type == controlplanev1.OnDeleteRollout:
+	case len(stuck) > 0 && StrategyOf(&p.ControlPlane.Spec) == controlplanev1.OnDeleteRollout:
 		p.hold(wait(controlplanev1.PlanOnDeleteReason, "Machines are replaced when they are deleted (spec.rollout.strategy.type OnDelete): %s", describeOutdated(stuck)))
 	case len(stuck) > 0:
 		p.hold(wait(controlplanev1.PlanInPlaceImpossibleReason,
@@ -78,17 +76,10 @@ func (p *planner) outdated() []*Machine {
 	return replace
 }
 
-func (p *planner) strategy() controlplanev1.RolloutStrategy {
-	strategy := p.ControlPlane.Spec.Rollout.Strategy
-	strategy.Type = StrategyOf(&p.ControlPlane.Spec)
-
-	return strategy
-}
-
 // surge is how many machines there may be above replicas during a rollout.
 func (p *planner) surge() int {
-	strategy := p.strategy()
-	if n := strategy.RollingUpdate.MaxSurge; strategy.Type == controlplanev1.RollingUpdateRollout && n != nil {
+	spec := &p.ControlPlane.Spec
+	if n := spec.Rollout.Strategy.RollingUpdate.MaxSurge; StrategyOf(spec) == controlplanev1.RollingUpdateRollout && n != nil {
 		return int(*n)
 	}
 

@@ -240,17 +240,14 @@ func (m *Machine) ShowsAPIServer() bool {
 	return m.NodeName != "" && (m.Deletion == nil || m.Hook)
 }
 
-func (m *Machine) host() etcd.Host {
-	return etcd.Host{Name: m.Name, Addresses: m.Addresses, NodeName: m.NodeName, Recorded: m.RecordedMembers, View: m.Etcd}
-}
-
 // EtcdOf evaluates a Snapshot's etcd cluster, as Plan does.
 func EtcdOf(s Snapshot) etcd.Cluster { return etcdOf(&s) }
 
 func etcdOf(s *Snapshot) etcd.Cluster {
 	hosts := make([]etcd.Host, len(s.Machines))
 	for i := range s.Machines {
-		hosts[i] = s.Machines[i].host()
+		m := &s.Machines[i]
+		hosts[i] = etcd.Host{Name: m.Name, Addresses: m.Addresses, NodeName: m.NodeName, Recorded: m.RecordedMembers, View: m.Etcd}
 	}
 
 	return etcd.Assess(hosts)

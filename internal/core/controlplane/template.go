@@ -44,8 +44,8 @@ func clonedFrom(stored Stored) (groupKind, name string, known bool) {
 	return groupKind, name, hasName && hasKind
 }
 
-// infrastructureDifference returns nil if the Machine's template is unknown, or has the wanted kind and name or
-// content.
+// infrastructureDifference returns a Difference if the Machine was cloned from another template than want. It returns
+// nil if its template is unknown, or has want's kind and either want's name or the same content.
 func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, stored Stored) *Difference {
 	groupKind, name, known := clonedFrom(stored)
 	record := templateRecordOf(stored.Machine)

@@ -9,7 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// awaitsWindow reports whether a closed maintenance window delays replacements. One whose new Machine exists goes on.
+// awaitsWindow reports whether a closed maintenance window delays replacements. It does not once a surge Machine
+// exists.
 func (p *planner) awaitsWindow() bool {
 	return p.ControlPlane.ClosedWindow != "" && len(p.live) <= p.replicas()
 }
@@ -28,7 +29,7 @@ func reportClosedWindow(p *planner) *Decision {
 // deletion is what begins it.
 func (p *planner) versionUntilWindow() string {
 	wanted, err := version.ParseKubernetes(p.ControlPlane.Spec.Version)
-	if err != nil || !p.initialized || p.ControlPlane.ClosedWindow == "" || p.strategy().Type == controlplanev1.OnDeleteRollout {
+	if err != nil || !p.initialized || p.ControlPlane.ClosedWindow == "" || StrategyOf(&p.ControlPlane.Spec) == controlplanev1.OnDeleteRollout {
 		return ""
 	}
 

@@ -142,14 +142,9 @@ func (l *claim) followed() (leader MemberID, most int) {
 			continue
 		}
 
-		followers := 0
-
-		for j, other := range l.hosts {
-			first := slices.IndexFunc(l.hosts, func(h *Host) bool { return h.View.Self == other.View.Self && h.View.Leader == host.View.Leader })
-			if first == j { // other follows this leader, and no earlier host has counted its member ID
-				followers++
-			}
-		}
+		followers := lists.Count(l.members, func(m Member) bool {
+			return slices.ContainsFunc(l.hosts, func(h *Host) bool { return h.View.Self == m.ID && h.View.Leader == host.View.Leader })
+		})
 
 		if followers > most {
 			leader = host.View.Leader

@@ -142,6 +142,8 @@ func (e *evidence) strongest(unstarted bool) (string, Evidence, []string) {
 	}
 }
 
+// weakMatch returns the first of the machines, the evidence ByNameOrAddress and all their names, or NoEvidence for
+// none.
 func weakMatch(all ...claimants) (string, Evidence, []string) {
 	var candidates []string
 
@@ -215,7 +217,7 @@ func (c *Cluster) evaluateHealth() {
 	var highestApplied uint64
 
 	for _, m := range c.Members {
-		if view, ok := c.own(m); ok {
+		if view, ok := c.ownView(m); ok {
 			highestApplied = max(highestApplied, view.Applied)
 		}
 	}
@@ -225,8 +227,8 @@ func (c *Cluster) evaluateHealth() {
 	}
 }
 
-// own returns the report of the node that runs the member, and false if no node reports running it now.
-func (c *Cluster) own(m MemberState) (*View, bool) {
+// ownView returns the report of the node that runs the member, and false if no node reports running it now.
+func (c *Cluster) ownView(m MemberState) (*View, bool) {
 	if m.Evidence != BySelf {
 		return nil, false
 	}
@@ -248,7 +250,7 @@ func (c *Cluster) problem(m MemberState, highestApplied uint64) string {
 		return "has " + strings.Join(alarms, " and ")
 	}
 
-	view, ok := c.own(m)
+	view, ok := c.ownView(m)
 
 	switch {
 	case m.Name == "":

@@ -29,7 +29,7 @@ func (c Cluster) Full() bool {
 
 // Database returns a member's database. It is the zero value unless the member responds.
 func (c Cluster) Database(m MemberState) Database {
-	if view, responds := c.own(m); responds {
+	if view, responds := c.ownView(m); responds {
 		return view.Database
 	}
 
@@ -43,7 +43,7 @@ func (c Cluster) Following() []MemberState {
 	}
 
 	following := slices.DeleteFunc(slices.Clone(c.Members), func(m MemberState) bool {
-		view, responds := c.own(m)
+		view, responds := c.ownView(m)
 
 		return m.Learner || !responds || view.Leader != c.Leader
 	})

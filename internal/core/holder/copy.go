@@ -28,7 +28,7 @@ func (r Record) MaySucceed(m Manager) bool {
 // Yields reports whether m may succeed the holder at once, because the holder is paused, as during a move.
 func (r Record) Yields(m Manager) bool { return r.Paused && r.MaySucceed(m) }
 
-// Objecting returns the Record after the holder has refused all claimants.
+// Objecting returns the Record with all claimants moved to Refused, which keeps only the latest maxRefused entries.
 func (r Record) Objecting() Record {
 	refused := slices.Concat(r.Refused, r.Claimants)
 	r.Claimants = nil

@@ -56,11 +56,7 @@ type BindingDecision struct {
 
 // NeedsHost reports whether Bind looks for a host to claim.
 func (b Binding) NeedsHost() bool {
-	if b.Host != nil || b.Machine == nil {
-		return false
-	}
-
-	return b.HostMachine.DeletionTimestamp.IsZero() && b.Machine.DeletionTimestamp.IsZero()
+	return b.Host == nil && b.Machine != nil && b.HostMachine.DeletionTimestamp.IsZero() && b.Machine.DeletionTimestamp.IsZero()
 }
 
 // Bind returns the next steps of a TalosHostMachine that is not paused.

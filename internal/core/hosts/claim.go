@@ -91,7 +91,8 @@ func claimable(host *infrastructurev1.TalosHost) bool {
 	return ready != nil && ready.Reason == infrastructurev1.AvailableReason && current && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
-// explain returns the message that no host is available, with the unready hosts and one remedy. Counts would churn it.
+// explain returns the message that no host is available. It names the matching hosts that are not ready, and one
+// remedy. It has no counts, which would change the message with every claim.
 func (r Request) explain(matching []*infrastructurev1.TalosHost) string {
 	var problems, remedies []string
 

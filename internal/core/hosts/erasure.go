@@ -48,11 +48,6 @@ func (n Node) HardwareID(disk infrastructurev1.HostDisk) string {
 	return id
 }
 
-// portLink returns the link that names the port of a disk, or "".
-func (n Node) portLink(disk infrastructurev1.HostDisk) string {
-	return lists.First(n.DiskDetails[disk.Path].Links, func(link string) bool { return strings.HasPrefix(link, "/dev/disk/by-path/") })
-}
-
 // findDisk returns the disk with a device path, a link or a HardwareID.
 func (n Node) findDisk(name string) (infrastructurev1.HostDisk, bool) {
 	for _, disk := range n.Disks {
@@ -69,7 +64,9 @@ func (s Snapshot) erasure() Erasure {
 	lines := xslices.Map(s.Spec.Release.WipeDisks, func(name string) string {
 		disk, _ := s.Node.findDisk(name) // Talos is not called if the disk is missing.
 
-		return name + " " + cmp.Or(s.Node.HardwareID(disk), s.Node.portLink(disk))
+		portLink := lists.First(s.Node.DiskDetails[disk.Path].Links, func(link string) bool { return strings.HasPrefix(link, "/dev/disk/by-path/") })
+
+		return name + " " + cmp.Or(s.Node.HardwareID(disk), portLink)
 	})
 	erasure := Erasure{Disks: strings.Join(lines, "\n")}
 
@@ -123,10 +120,11 @@ func (s Snapshot) leftovers() leftovers {
 
 // checkSystemVolumes records the Talos data partitions that a reset should have wiped and that still hold data.
 func (s Snapshot) checkSystemVolumes(left *leftovers) {
-	systems := len(xslices.Filter(s.Node.Disks, func(disk infrastructurev1.HostDisk) bool { return disk.Use == infrastructurev1.DiskSystem }))
+	systems := lists.Count(s.Node.Disks, func(disk infrastructurev1.HostDisk) bool { return disk.Use == infrastructurev1.DiskSystem })
 
 	for _, disk := range s.Node.Disks {
 		details := s.Node.DiskDetails[disk.Path]
+		// While no system disk is known, an unread disk may be that one.
 		if details.Unprobed && systems == 0 && disk.Use != infrastructurev1.DiskBootMedium {
 			left.add("Talos has not read %s", disk.Path)
 		}

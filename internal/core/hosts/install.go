@@ -126,14 +126,6 @@ func (s Snapshot) whyInstallWouldFail() Status {
 	}
 }
 
-func (s Snapshot) unconfirmed() Status {
-	if !s.Install.Unconfirmed.isSet() {
-		return Status{}
-	}
-
-	return s.status(s.Install.Unconfirmed.Reason, "gets no config for Machine %s, because %s", s.Record.Claim.MachineName, s.Install.Unconfirmed.Message)
-}
-
 // awaitedSchematic returns the ID of the installer's schematic while its registration has a problem, or "".
 func (i Install) awaitedSchematic() string {
 	for _, id := range i.ToRegister {

@@ -39,7 +39,8 @@ func (s Snapshot) unsuitableImage() Status {
 	}
 }
 
-// installerImage returns the config's installer, or Talos' default before 1.14. Later ones may derive it from the boot.
+// installerImage returns the config's installer. If that has none, it returns the default of Talos before 1.14, or else
+// "", because later releases may derive the installer from the booted image.
 func (s Snapshot) installerImage() string {
 	booted, err := version.ParseTalos(s.Node.Version)
 	if s.Install.Config.Installer == "" && err == nil && !booted.Contract().AtLeast(14) {

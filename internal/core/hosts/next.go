@@ -40,8 +40,8 @@ type Decision struct {
 	Status
 }
 
-// After returns the record to store after the call. rejection is the host's error if it rejected the call, and
-// otherwise empty. The next probe shows any other outcome.
+// After returns the record to store after the call. rejection is the host's error if it rejected the call, or else "".
+// The next probe shows any other outcome. A shutdown leaves the recorded problem unchanged.
 func (d Decision) After(rejection string) Record {
 	if d.Call != ShutDown {
 		d.Record.Problem = rejection
@@ -122,8 +122,8 @@ func (s Snapshot) install() Decision {
 		return Decision{Record: s.Record, Call: DiscardData, Status: waiting}
 	}
 
-	if problem := s.unconfirmed(); problem.isSet() {
-		return s.stay(problem)
+	if problem := s.Install.Unconfirmed; problem.isSet() {
+		return s.stay(s.status(problem.Reason, "gets no config for Machine %s, because %s", s.Record.Claim.MachineName, problem.Message))
 	}
 
 	s.Record.Phase = infrastructurev1.HostProvisioning
@@ -265,7 +265,7 @@ func (s Snapshot) call(call Call, status Status) Decision {
 }
 
 func (s Snapshot) free() Decision {
-	s.Record = s.Record.freed()
+	s.Record = Record{Phase: infrastructurev1.HostAvailable, SystemUUID: s.Record.SystemUUID}
 
 	return s.available()
 }

@@ -95,7 +95,3 @@ func (r Record) ClaimedBy() string {
 func (r Record) MayBeNode() bool {
 	return r.ClaimedBy() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
 }
-
-func (r Record) freed() Record {
-	return Record{Phase: infrastructurev1.HostAvailable, SystemUUID: r.SystemUUID}
-}

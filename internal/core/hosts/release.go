@@ -95,8 +95,8 @@ func (s Snapshot) releaseTimedOut() bool {
 	return s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout
 }
 
-// retainOnceStopped retains a container host once it has had time to stop, which keeps its Machine until then. Its API
-// server outlives the Talos API, and without a Machine would look like that of another control plane.
+// retainOnceStopped waits until a container host has had time to stop, and then retains it. Its Machine must stay that
+// long: the API server outlives the Talos API, and without a Machine would look like that of another control plane.
 func (s Snapshot) retainOnceStopped() Decision {
 	if !s.lastCallSettled() {
 		return s.stay(s.stopping())
@@ -211,7 +211,7 @@ func (s Snapshot) unconfigured() bool {
 	return s.Node.Mode == Maintenance && s.lastCallSettled() && !s.wrongUUID().isSet()
 }
 
-// freeAfterMachine frees a wiped host once its Machine is gone, and with it the Node, whose name the next would reuse.
+// freeAfterMachine frees a wiped host once its Machine and Node are gone. The next Machine would reuse the Node's name.
 func (s Snapshot) freeAfterMachine() Decision {
 	if s.Claimant.Machine != Deleting {
 		return s.free()

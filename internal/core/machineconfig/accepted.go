@@ -40,9 +40,9 @@ func patchesThatMayAccept(patches []*Patch, source Source) []*Patch {
 	return xslices.Filter(patches, func(patch *Patch) bool { return patch.object.Name == source.Name })
 }
 
-// acceptedAsRunning reports whether an enforced finding is excused because a patch declares that nodes already run it.
-// The declaration does not count if the node's running config is known, or, for a first install, unless the nodes have
-// been read and the cause applies to none of them.
+// acceptedAsRunning reports whether an enforced finding is excused because a patch declares that nodes already run the
+// faulty setting. That never excuses a duplicate hostname, or a node whose running config is known. A first install is
+// excused only if the nodes have been read, and cause, the object with the setting, applies to no joined node.
 func (r *render) acceptedAsRunning(found rules.Finding, cause ObjectKey) bool {
 	switch {
 	case !found.Enforced, found.Rule == rules.DuplicateHostname, r.in.Running != nil:

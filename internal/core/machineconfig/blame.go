@@ -43,7 +43,8 @@ func (r *render) attributeAll(findings []rules.Finding) []error {
 	return errs
 }
 
-// culprits replays the edits and returns, per finding, the index of the edit after which it persists, inBase or absent.
+// culprits replays the edits, and returns for each finding the index of the edit from which on check keeps reporting
+// it. The index is inBase if the base config already has the finding, and absent if the final config lacks it.
 func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []rules.Finding) []int {
 	if len(findings) == 0 {
 		return nil
@@ -54,10 +55,8 @@ func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []
 	replay := merge.New(r.provider)
 
 	for i := inBase; i < len(r.edits); i++ {
-		if i != inBase {
-			if err := r.edits[i].apply(replay, nil); err != nil {
-				break
-			}
+		if i != inBase && r.edits[i].apply(replay, nil) != nil {
+			break
 		}
 
 		if i != inBase && !slices.ContainsFunc(findings, r.edits[i].mayAffect) {

@@ -118,8 +118,8 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 	return r.dropFindingsInUse(blocking)
 }
 
-// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. That
-// needs its own check, because the finding is blamed on a later patch if that one adds the virtual IP.
+// allowedWithPort reports whether found is a mismatch between the endpoint's port and the API server's, and the patch
+// that sets the latter allows it. The finding itself may be blamed on a later patch, which adds the virtual IP.
 func (r *render) allowedWithPort(found rules.Finding) bool {
 	if found.Rule != rules.EndpointPort {
 		return false
@@ -197,6 +197,7 @@ func (r *render) setters() map[address]Source {
 	for _, each := range r.edits {
 		// The same edits have already succeeded once.
 		_ = each.apply(replay, func(change merge.Change) {
+			// Visit the field and each of its parents.
 			for end := len(change.Pointer); change.Op == merge.OpSet && end >= 0; end = strings.LastIndexByte(change.Pointer[:end], '/') {
 				setters[address{change.ID, change.Pointer[:end]}] = each.source
 			}

@@ -134,9 +134,7 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 	for i := range config.Spec.Registries {
 		registry := &config.Spec.Registries[i]
 
-		source := registrySource(config, registry.Host)
-
-		resolved, errs := resolveRegistry(source, registry, secrets)
+		resolved, errs := resolveRegistry(registrySource(config, registry.Host), registry, secrets)
 		credentials.registries[registry.Host] = resolved
 		faults = append(faults, errs...)
 	}

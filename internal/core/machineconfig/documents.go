@@ -54,6 +54,7 @@ func (r *render) addDocumentsEdit() error {
 	return nil
 }
 
+// selectDocuments sets r.documents from spec.talos.configDocuments, and rejects documents newer than the node's Talos.
 func (r *render) selectDocuments(documents string) (err error) {
 	if r.documents, err = version.ParseContract(documents); err != nil {
 		return err
@@ -133,7 +134,8 @@ func (r *render) intentionallyIneffective() (sources []Source) {
 	return sources
 }
 
-// settleDocuments drops control-plane documents on a worker, which ignored those settings in the legacy document.
+// settleDocuments applies if spec.talos.configDocuments is set. It drops a worker's control-plane documents, whose
+// legacy form the worker ignored, and its KubeNetworkConfig if the legacy cluster.network remains.
 func (r *render) settleDocuments(merged *merge.Config) error {
 	if r.documents.IsZero() {
 		return nil

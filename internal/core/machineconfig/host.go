@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// LacksAddress reports whether the config gives the machine only static IPv4 addresses, other than the address.
+// LacksAddress reports whether the config has only static addresses, and the given IPv4 address is not among them.
 func (c Config) LacksAddress(address string) bool {
 	ip, err := netip.ParseAddr(address)
 	static, only := rules.OnlyStaticAddresses(c.merged.Documents())

@@ -197,9 +197,15 @@ func namesOf(fields []values.Field) []string {
 	return slices.Compact(names)
 }
 
-// findPlaceholders records the strings of a document that take values. Without spec.values they are ordinary text.
+// findPlaceholders records the strings of document i that have placeholders, and returns errors for invalid ones.
+// Unless spec.values is Enabled, placeholders are ordinary text, and the first one is reported as unfilled.
 func (p *Patch) findPlaceholders(i int) []error {
-	p.warnOfNearMiss(i)
+	// Text that only resembles a placeholder gets a warning: replacing it would change the configs of running nodes.
+	if p.takesValues() {
+		if err := values.NearMiss(&p.object.Spec.Documents[i]); err != nil {
+			p.record(p.source(documentPath(i)), []rules.Finding{{Rule: rules.UnfilledVariable, Err: err}})
+		}
+	}
 
 	fields := values.Fields(&p.object.Spec.Documents[i])
 	if len(fields) == 0 {
@@ -227,17 +233,6 @@ func (p *Patch) findPlaceholders(i int) []error {
 	return errs
 }
 
-// warnOfNearMiss warns of text that resembles a placeholder. Replacing it would change the configs of running nodes.
-func (p *Patch) warnOfNearMiss(i int) {
-	if !p.takesValues() {
-		return
-	}
-
-	if err := values.NearMiss(&p.object.Spec.Documents[i]); err != nil {
-		p.record(p.source(documentPath(i)), []rules.Finding{{Rule: rules.UnfilledVariable, Err: err}})
-	}
-}
-
 func (p *Patch) takesValues() bool { return p.object.Spec.Values == bootstrapv1.Enabled }
 
 // checkDeletionValues rejects placeholders, with which a deletion would silently match nothing.
@@ -255,9 +250,4 @@ func (p *Patch) checkDeletionValues() []error {
 
 func (p *Patch) fieldError(reason Reason, i int, field values.Field, err error) *Error {
 	return &Error{Reason: reason, Source: p.source(documentPath(i)), Document: string(p.object.Spec.Documents[i].Kind), Field: field.Pointer, Err: err}
-}
-
-// hostnameFields returns the hostnames that the patch takes from a machine's values.
-func (p *Patch) hostnameFields() []values.Field {
-	return xslices.Filter(p.allFields(), func(field values.Field) bool { return strings.HasSuffix(field.Pointer, "/hostname") })
 }

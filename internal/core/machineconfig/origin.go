@@ -31,10 +31,6 @@ func fromMachine(path string) func(*Input) Source {
 	}
 }
 
-func fromBundle(in *Input) Source {
-	return Source{Layer: LayerBase, Kind: KindSecret, Name: secrets.BundleName(in.Cluster.Name)}
-}
-
 // origins is searched in order, and the first match wins.
 var origins = []origin{
 	{merge.LegacyKind, "/machine/type", fromMachine("metadata.labels")},
@@ -70,7 +66,7 @@ func originOf(in *Input, id merge.ID, pointer string) Source {
 	}
 
 	if !isIdentityField(pointer) && rules.FromBundle(id, pointer) {
-		return fromBundle(in)
+		return Source{Layer: LayerBase, Kind: KindSecret, Name: secrets.BundleName(in.Cluster.Name)}
 	}
 
 	return Source{Layer: LayerBase, Kind: KindTalos, Name: in.Contract.String(), Path: "defaults"}

@@ -116,8 +116,9 @@ func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 }
 
 // mayHaveRun reports whether an enforced finding is excused because its rule is newer than the cluster, and machines
-// that are gone may have run its cause. That is assumed if the cause applies to no joined node, as for a pool at zero,
-// a sole worker that is replaced without surge, or a MachinePool, whose instances have no TalosConfig.
+// that are gone may have run cause, the object with the faulty setting. That is assumed if cause applies to no joined
+// node, as for a pool at zero, a sole worker replaced without surge, or a MachinePool, whose instances have no
+// TalosConfig.
 func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
 	if !finding.Enforced || finding.Rule == rules.DuplicateHostname || !slices.Contains(r.in.NewerRules, finding.Rule) {
 		return false
@@ -126,6 +127,7 @@ func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
 	return len(r.in.InUse) > 0 && !r.appliesToJoinedNode(cause)
 }
 
+// appliesToJoinedNode reports whether cause is an input of a joined node's config. A failure to tell counts as true.
 func (r *render) appliesToJoinedNode(cause ObjectKey) bool {
 	isCause := func(source Source) bool { return source.Kind == cause.Kind && source.Name == cause.Name }
 
@@ -174,8 +176,8 @@ func (r *render) inputOf(peer Peer) Input {
 	return in
 }
 
-// machineWithNodeName returns another machine to which a patch gives the same Node name, or "". It merges only the
-// configs that can have the name.
+// machineWithNodeName returns another machine to which a patch gives the same Node name, or "". Merging is slow, so it
+// merges only the configs that may get that hostname, from a placeholder or from a patch that spells it out.
 func (r *render) machineWithNodeName(nodeName string) string {
 	if len(r.in.Machines) == 0 {
 		return ""
@@ -183,7 +185,8 @@ func (r *render) machineWithNodeName(nodeName string) string {
 
 	host, _, _ := strings.Cut(nodeName, ".")
 
-	hostnames := xslices.FlatMap(r.in.Patches, (*Patch).hostnameFields)
+	fields := xslices.FlatMap(r.in.Patches, (*Patch).allFields)
+	hostnames := xslices.Filter(fields, func(field values.Field) bool { return strings.HasSuffix(field.Pointer, "/hostname") })
 
 	naming := xslices.Filter(r.in.Patches, func(patch *Patch) bool {
 		name, _, _ := strings.Cut(rules.NodeName(talosDocuments(patch.documents...)), ".")

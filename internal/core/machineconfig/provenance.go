@@ -70,10 +70,6 @@ type address struct {
 	pointer string
 }
 
-func newProvenance(in *Input) *Provenance {
-	return &Provenance{in: in, history: map[address][]Setting{}, effective: map[Source]bool{}}
-}
-
 // observer records what a source sets. It is nil, and costs nothing, on a nil Provenance.
 func (p *Provenance) observer(source Source) merge.Observer {
 	if p == nil {

@@ -19,8 +19,9 @@ var providerLabels = []string{
 	nodeLabelPrefix + "esxi-host", // Source: cluster-api-provider-vsphere, ESXiHostInfoLabel.
 }
 
-// ownLabels returns the machine's labels without providerLabels. Such a label is kept only if the node's config already
-// has it with the same value: with another, Talos and Cluster API would keep overwriting each other on the Node.
+// ownLabels returns the machine's labels without providerLabels, which the infrastructure provider changes. One is kept
+// if the node's config has the same value. With another value, Talos and Cluster API would overwrite each other on the
+// Node.
 func (in *Input) ownLabels() map[string]string {
 	labels := in.Machine.Labels
 

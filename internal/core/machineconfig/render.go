@@ -328,7 +328,7 @@ func (r *render) mergeOnce() (*merge.Config, *Provenance, error) {
 
 	var provenance *Provenance
 	if r.in.Provenance {
-		provenance = newProvenance(r.in)
+		provenance = &Provenance{in: r.in, history: map[address][]Setting{}, effective: map[Source]bool{}}
 	}
 
 	for _, each := range r.edits {
@@ -395,7 +395,7 @@ func (r *render) inputs() []Source {
 	seen := sets.New(inputs...)
 
 	add := func(object Source) {
-		if !seen.Has(object) && object.Kind != kind {
+		if !seen.Has(object) && object.Kind != kind { // The Machine or MachinePool is already listed, in the base layer.
 			seen.Insert(object)
 			inputs = append(inputs, object)
 		}

@@ -77,7 +77,9 @@ func (s *system) collect(settings talosSettings) error {
 			return err
 		}
 
-		s.talos(config)
+		if config.Spec.Talos.CloudProvider == bootstrapv1.CloudProviderExternal {
+			s.useExternalCloudProvider(clusterConfigSource(LayerSystem, config, "spec.talos.cloudProvider"))
+		}
 
 		if err := s.network(config); err != nil {
 			return err
@@ -98,13 +100,8 @@ func (s *system) collect(settings talosSettings) error {
 	return s.storage(settings)
 }
 
-// talos applies the settings of TalosClusterConfig.spec.talos other than versions.
-func (s *system) talos(config *bootstrapv1.TalosClusterConfig) {
-	if config.Spec.Talos.CloudProvider != bootstrapv1.CloudProviderExternal {
-		return
-	}
-
-	s.put(clusterConfigSource(LayerSystem, config, "spec.talos.cloudProvider"), legacy(func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
+func (s *system) useExternalCloudProvider(source Source) {
+	s.put(source, legacy(func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
 		cluster.ExternalCloudProviderConfig = &v1alpha1.ExternalCloudProviderConfig{ExternalEnabled: new(true)}
 	}))
 }

@@ -121,7 +121,8 @@ func (r *render) settleInstall(merged *merge.Config) error {
 var errNoInstaller = errors.New("a patch sets the install disk, but the config has no installer image, so Talos installs its default image " +
 	"without the schematic and the installer of spec.talos: set the disk in spec.install of the TalosConfig or its template")
 
-// warnOfMissingInstaller warns if a patch sets a disk but no image. Adding the cluster's would change running nodes.
+// warnOfMissingInstaller warns if a patch sets an install disk but no installer image, although spec.talos specifies an
+// installer. Ichor does not add that image itself, because that would change the config of running nodes.
 func (r *render) warnOfMissingInstaller(merged *merge.Config) {
 	hasOwnInstaller := r.settings.SchematicID != "" || r.settings.Installer != bootstrapv1.InstallerSpec{}
 	isInstalled := r.platform() == bootstrapv1.PlatformContainer || r.infrastructure() == tinkerbellCluster

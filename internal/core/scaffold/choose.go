@@ -11,6 +11,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 )
 
 // SystemDisk is the choice that keeps Longhorn's data on the system disk.
@@ -85,6 +86,8 @@ func (h *host) chooseDisks() error {
 	return h.chooseLonghornDisk(slices.DeleteFunc(disks, func(d infrastructurev1.HostDisk) bool { return d.Path == install }))
 }
 
+// chooseLonghornDisk picks Longhorn's disk among those that Talos is not installed on, or else the system disk. The
+// user is asked unless there is no such disk, or only one that is empty and not on USB.
 func (h *host) chooseLonghornDisk(disks []infrastructurev1.HostDisk) error {
 	obvious := ""
 
@@ -115,7 +118,7 @@ func isSystemDisk(disk infrastructurev1.HostDisk) bool {
 }
 
 func (h *host) diskAt(path string) infrastructurev1.HostDisk {
-	return h.Disks[slices.IndexFunc(h.Disks, func(d infrastructurev1.HostDisk) bool { return d.Path == path })]
+	return lists.First(h.Disks, func(d infrastructurev1.HostDisk) bool { return d.Path == path })
 }
 
 func pathsOf(disks []infrastructurev1.HostDisk) []string {

@@ -15,6 +15,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -155,7 +156,7 @@ func (c *cluster) chooseEndpoint(found []Host) error {
 	case c.Endpoint == "" && c.ControlPlanes > 1:
 		return errors.New("several control-plane hosts need a shared address: set --vip to a free address in their subnet, or --endpoint to a load balancer")
 	case c.Endpoint == "":
-		c.Endpoint = found[slices.IndexFunc(found, func(h Host) bool { return h.ControlPlane })].Address
+		c.Endpoint = lists.First(found, func(h Host) bool { return h.ControlPlane }).Address
 		c.ProxyTalosAPI = true
 
 		return nil

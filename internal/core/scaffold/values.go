@@ -4,7 +4,8 @@ package scaffold
 
 import "slices"
 
-// chooseShared decides whether all hosts can share one TalosStorage, and one field for their install disk.
+// chooseShared sets SharedStorage if all hosts can share one TalosStorage, and DiskKey if one patch can select all
+// their install disks: with any expression from contract 1.14 on, and before that only if all use the same field.
 func (c *cluster) chooseShared(hosts []host) {
 	c.SharedStorage = c.Longhorn && !slices.ContainsFunc(hosts, func(h host) bool { return h.LonghornDisk != nil })
 

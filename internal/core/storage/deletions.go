@@ -187,7 +187,8 @@ func (q *deletionQueue) disrupts(d Deletion) bool {
 	return q.reachable(d.Request.Node) && (d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
 }
 
-// exhausted reports whether the lease has no room for d. A control-plane node without data needs only that role's slot.
+// exhausted reports whether the lease has no room for d: another control-plane Machine has an entry, or the policy's
+// limit of disrupted storage nodes is reached. A control-plane node without data is exempt from that limit.
 func (q *deletionQueue) exhausted(d Deletion) bool {
 	used := 0
 

@@ -69,9 +69,9 @@ func (d Disk) dedicated() bool {
 	return d.Volume.Type == bootstrapv1.StorageVolumePartition || d.Volume.Type == bootstrapv1.StorageVolumeDisk
 }
 
-// MayBeAnnotated reports whether Longhorn accepts the disk in a Node's annotation, which a block disk with reserved
-// space is not. Longhorn takes /dev for the file system of every block device, and drops the whole annotation if a
-// reservation exceeds that, or two paths share one. Source: longhorn-manager, CreateDisksFromAnnotation.
+// MayBeAnnotated reports whether Longhorn accepts the disk in a Node's annotation. It does not accept a block disk with
+// reserved space: it takes /dev for the file system of every block device, and drops the whole annotation if a
+// reservation exceeds its size, or two paths share a file system. Source: longhorn-manager, CreateDisksFromAnnotation.
 func (d Disk) MayBeAnnotated() bool { return d.Type != LonghornBlockDisk || d.Reserved() == 0 }
 
 // Reserved returns storageReserved in bytes.

@@ -53,18 +53,18 @@ func Errors(err error) []*Error {
 	return []*Error{{Err: err}}
 }
 
-// fieldError returns an Error for a field. named adds the TalosStorage name later.
+// fieldError returns an Error for a field. withStorageName adds the name of the TalosStorage later.
 func fieldError(field, format string, arguments ...any) error {
 	return &Error{Field: field, Err: fmt.Errorf(format, arguments...)}
 }
 
-func within(parent string, err error) error {
+func underField(parent string, err error) error {
 	return errors.Join(xslices.Map(Errors(err), func(each *Error) error {
 		return &Error{Field: parent + "." + each.Field, Err: each.Err}
 	})...)
 }
 
-func named(name string, err error) error {
+func withStorageName(name string, err error) error {
 	return errors.Join(xslices.Map(Errors(err), func(each *Error) error {
 		return &Error{Storage: name, Field: each.Field, Err: each.Err}
 	})...)

@@ -35,7 +35,7 @@ func Prepare(storage *bootstrapv1.TalosStorage, contract version.Contract) (Prep
 
 	preparation, err := prepare(&storage.Spec, contract)
 
-	return preparation, named(storage.Name, err)
+	return preparation, withStorageName(storage.Name, err)
 }
 
 func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {

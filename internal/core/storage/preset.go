@@ -62,7 +62,7 @@ func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pr
 	entries := []longhornDisk{}
 
 	for _, disk := range Disks(spec) {
-		errs = append(errs, within(disk.field, preparation.addVolume(disk)))
+		errs = append(errs, underField(disk.field, preparation.addVolume(disk)))
 
 		// DisksReady gives the command that adds the other disks.
 		if secondBlockDisk := disk.Type == LonghornBlockDisk && len(entries) > 0; secondBlockDisk || !disk.MayBeAnnotated() {
@@ -85,11 +85,9 @@ func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pr
 		preparation.Documents = append(preparation.Documents, kernel(contract)...)
 	}
 
-	var err error
+	preparation.NodeAnnotations = longhornAnnotations(entries, spec.NodeTags)
 
-	preparation.NodeAnnotations, err = longhornAnnotations(entries, spec.NodeTags)
-
-	return preparation, err
+	return preparation, nil
 }
 
 // addVolume adds the volume under a disk. The fields of its errors are relative to the disk's settings.
@@ -265,22 +263,15 @@ func checkReserved(disk Disk, spec block.ProvisioningSpec) ([]string, error) {
 	return nil, nil
 }
 
-func longhornAnnotations(disks []longhornDisk, nodeTags []string) (map[string]string, error) {
-	encoded, err := json.Marshal(disks)
-	if err != nil {
-		return nil, fmt.Errorf("encode Longhorn's disks: %w", err)
-	}
+func longhornAnnotations(disks []longhornDisk, nodeTags []string) map[string]string {
+	encoded, _ := json.Marshal(disks) // They have only plain values.
 
 	annotations := map[string]string{LonghornDisksConfigAnnotation: string(encoded)}
 
 	if len(nodeTags) > 0 {
-		tags, err := json.Marshal(slices.Sorted(slices.Values(nodeTags)))
-		if err != nil {
-			return nil, fmt.Errorf("encode Longhorn's node tags: %w", err)
-		}
-
+		tags, _ := json.Marshal(slices.Sorted(slices.Values(nodeTags))) // Strings always encode.
 		annotations[LonghornNodeTagsAnnotation] = string(tags)
 	}
 
-	return annotations, nil
+	return annotations
 }

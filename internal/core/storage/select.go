@@ -34,7 +34,7 @@ func Select(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, mac
 	for _, storage := range byName {
 		governs, err := governs(storage, cluster, machineLabels)
 		if err != nil {
-			return nil, named(storage.Name, err)
+			return nil, withStorageName(storage.Name, err)
 		}
 
 		if governs {

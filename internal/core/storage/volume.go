@@ -249,21 +249,17 @@ func validKMSEndpoint(address string) bool {
 func checkDirectoryFields(volume bootstrapv1.StorageVolume) error {
 	var errs []error
 
-	for _, field := range []struct {
-		name  string
-		isSet bool
-	}{
-		{"diskSelector", volume.DiskSelector != ""},
-		{"minSize", volume.MinSize != ""},
-		{"maxSize", volume.MaxSize != ""},
-		{"grow", volume.Grow == bootstrapv1.Enabled},
-		{"filesystem", volume.Filesystem != ""},
-		{"encryption", len(volume.Encryption.Keys) > 0},
-	} {
-		if field.isSet {
-			errs = append(errs, volumeError(field.name, "must not be set with type Directory: it has the disk, size and file system of EPHEMERAL"))
+	forbid := func(field string, isSet bool) {
+		if isSet {
+			errs = append(errs, volumeError(field, "must not be set with type Directory: it has the disk, size and file system of EPHEMERAL"))
 		}
 	}
+	forbid("diskSelector", volume.DiskSelector != "")
+	forbid("minSize", volume.MinSize != "")
+	forbid("maxSize", volume.MaxSize != "")
+	forbid("grow", volume.Grow == bootstrapv1.Enabled)
+	forbid("filesystem", volume.Filesystem != "")
+	forbid("encryption", len(volume.Encryption.Keys) > 0)
 
 	return errors.Join(errs...)
 }

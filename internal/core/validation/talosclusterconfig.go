@@ -93,6 +93,8 @@ func (r *Report) bootVersion(path *field.Path, bootVersion, desired string, spec
 	}
 }
 
+// pool validates a Talos pool, whose Talos must read the config contract. If spec.talos sets no contract, that is only
+// a warning, because the cluster may have been pinned to an older one than that of clusterTalos.
 func (r *Report) pool(path *field.Path, pool *bootstrapv1.TalosPool, spec *bootstrapv1.TalosSpec, clusterTalos version.Talos, contract version.Contract) {
 	r.selector(path.Child("machineSelector"), pool.MachineSelector)
 	r.imageRegistry(path.Child("installer"), pool.Installer)

@@ -88,10 +88,6 @@ func (r *Report) infrastructureTemplate(path *field.Path, ref clusterv1.Contract
 
 // machineNaming rejects a template that cannot produce a valid Machine name.
 func (r *Report) machineNaming(path *field.Path, text string) {
-	if text == "" {
-		return
-	}
-
 	if err := controlplane.CheckNaming(text); err != nil {
 		r.fail(path, err.Error())
 	}

@@ -109,8 +109,7 @@ func textError(t reflect.Type, text string, wrapped error) error {
 		}
 	}
 
-	var several *yaml.LoadErrors
-	if errors.As(wrapped, &several) && len(several.Errors) > 0 {
+	if several, ok := errors.AsType[*yaml.LoadErrors](wrapped); ok && len(several.Errors) > 0 {
 		return errors.New(several.Errors[0].Message)
 	}
 

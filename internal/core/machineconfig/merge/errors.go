@@ -72,8 +72,8 @@ func atField(token string, err error) error {
 		return nil
 	}
 
-	var fe *fieldError
-	if !errors.As(err, &fe) {
+	fe, ok := errors.AsType[*fieldError](err)
+	if !ok {
 		fe = &fieldError{err: err}
 	}
 

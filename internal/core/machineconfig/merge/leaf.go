@@ -169,22 +169,17 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 func (f *flattener) scalar(v reflect.Value, p *plan, secrets *secretNode) {
 	text := p.print(v)
 
-	if !f.items {
-		f.leaf(text, secrets)
+	if f.items {
+		if count, isList := argumentItems(v); isList {
+			for i := range max(count, 1) {
+				f.atField(strconv.Itoa(i), func() { f.leaf(text, secrets) })
+			}
 
-		return
+			return
+		}
 	}
 
-	items, list := argumentItems(v)
-	if !list {
-		f.leaf(text, secrets)
-
-		return
-	}
-
-	for i := range max(items, 1) {
-		f.atField(strconv.Itoa(i), func() { f.leaf(text, secrets) })
-	}
+	f.leaf(text, secrets)
 }
 
 func (f *flattener) structure(v reflect.Value, p *plan, secrets *secretNode) {

@@ -97,10 +97,6 @@ func (r *recorder) removed(index, length int) {
 
 // marked reports whether the value at pointer, or one of its ancestors, was set as a whole.
 func (r *recorder) marked(pointer string) bool {
-	if len(r.marks) == 0 {
-		return false
-	}
-
 	for {
 		if _, ok := r.marks[pointer]; ok {
 			return true
@@ -115,7 +111,8 @@ func (r *recorder) marked(pointer string) bool {
 	}
 }
 
-// report passes the differences between before and after to observe.
+// report passes the differences between before and after to observe: first the leaves that a removed list element moved
+// or took along, then other deleted leaves, and then those that were set, even to their existing value.
 func (r *recorder) report(id ID, before, after []Leaf, observe Observer) {
 	old := make(map[string]Value, len(before))
 	order := make([]string, 0, len(before))

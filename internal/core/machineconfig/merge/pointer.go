@@ -53,7 +53,7 @@ func Within(pointer, ancestor string) bool {
 
 // FieldPointer converts a field path such as "jwt[0].issuer.url" to a JSON Pointer. Bracketed keys may contain dots.
 func FieldPointer(path string) string {
-	if path == "<nil>" {
+	if path == "<nil>" { // Kubernetes prints an empty field.Path this way.
 		return ""
 	}
 

@@ -103,8 +103,9 @@ func (r *remover) removeField(v reflect.Value, p *plan, tokens []string) bool {
 	return r.remove(fv, f.plan, tokens[1:])
 }
 
+// removeEntry is remove for a map. With a selector, the last token names a list to search, not the target itself.
 func (r *remover) removeEntry(v reflect.Value, p *plan, tokens []string) bool {
-	if len(tokens) == 0 || v.IsNil() {
+	if len(tokens) == 0 {
 		return false
 	}
 
@@ -136,6 +137,7 @@ func (r *remover) removeEntry(v reflect.Value, p *plan, tokens []string) bool {
 	return true
 }
 
+// removeItem is remove for a list. The first token selects the element, or r's selector does if the path has ended.
 func (r *remover) removeItem(v reflect.Value, p *plan, tokens []string) bool {
 	i := -1
 

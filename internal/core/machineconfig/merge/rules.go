@@ -134,6 +134,7 @@ func (m *merging) mergeEntry(dst, key, value reflect.Value, elem *plan, s *prese
 	return nil
 }
 
+// mergeList appends src's elements to dst, except that one with the merge key of an existing element is merged into it.
 func (m *merging) mergeList(dst, src reflect.Value, p *plan, s *presence, replace bool) error {
 	if src.IsNil() {
 		return nil

@@ -186,7 +186,7 @@ func (n *secretNode) addRedacted(t reflect.Type) (ok bool) {
 
 	secretDoc.Redact(Mask)
 
-	visitDifferences(filled.Elem(), redacted.Elem(), p, nil, func(path []string) { n.add(path) })
+	visitDifferences(filled.Elem(), redacted.Elem(), p, nil, n.add)
 
 	return true
 }

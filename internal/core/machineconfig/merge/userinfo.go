@@ -25,7 +25,8 @@ func HasUserInfo(text string) bool {
 	}
 
 	for _, rest, found := strings.Cut(text, "://"); found; _, rest, found = strings.Cut(rest, "://") {
-		if hasUser(firstWord(rest)) {
+		url := cutAtAny(rest, " \t\r\n\"'<>`") // White space, a quote or an angle bracket ends a URL.
+		if authority := authorityOf(url); strings.Contains(authority, "@") || slashInPassword(authority, url) {
 			return true
 		}
 	}
@@ -40,16 +41,6 @@ func cutAtAny(text, characters string) string {
 	}
 
 	return text
-}
-
-// firstWord returns the text up to the first white space, quote or angle bracket, where a URL ends.
-func firstWord(text string) string { return cutAtAny(text, " \t\r\n\"'<>`") }
-
-// hasUser reports whether the part of a URL after the scheme has user info.
-func hasUser(rest string) bool {
-	authority := authorityOf(rest)
-
-	return strings.Contains(authority, "@") || slashInPassword(authority, rest)
 }
 
 // hasPassword reports whether a URL without a scheme has a password.

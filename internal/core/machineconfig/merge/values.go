@@ -163,11 +163,7 @@ func sortedKeys(v reflect.Value) []reflect.Value {
 // isZero reports whether YAML's omitempty would omit the value.
 func isZero(v reflect.Value) bool {
 	if z, ok := reflect.TypeAssert[yaml.IsZeroer](v); ok {
-		if v.Kind() == reflect.Pointer && v.IsNil() {
-			return true
-		}
-
-		return z.IsZero()
+		return (v.Kind() == reflect.Pointer && v.IsNil()) || z.IsZero()
 	}
 
 	switch v.Kind() {

@@ -35,7 +35,9 @@ func Move(merged *merge.Config, sections []Section, observer merge.Observer) err
 		}
 
 		rest := yamlsyntax.Clone(legacy)
-		if !section.hasRequired(legacy) || section.Take(rest, &moved) != nil {
+		lacksRequired := slices.ContainsFunc(section.fields, func(each field) bool { return each.required && yamlsyntax.Find(legacy, each.from) == nil })
+
+		if lacksRequired || section.Take(rest, &moved) != nil {
 			continue
 		}
 
@@ -99,10 +101,6 @@ func (s Section) impliedFor(merged *merge.Config, legacy *yaml.Node, controlPlan
 	default:
 		return ""
 	}
-}
-
-func (s Section) hasRequired(legacy *yaml.Node) bool {
-	return !slices.ContainsFunc(s.fields, func(each field) bool { return each.required && yamlsyntax.Find(legacy, each.from) == nil })
 }
 
 // replace applies the implied and the moved documents and deletions to merged, and then deletes the legacy section.

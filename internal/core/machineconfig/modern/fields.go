@@ -56,7 +56,8 @@ func always(implied string) mover {
 	return func(value *yaml.Node, _ string, _ *Moved) bool { return value.Value == implied }
 }
 
-// deletes returns a mover that turns the value when into the deletion of pointer in kind, and accepts implied as it is.
+// deletes returns a mover that turns the legacy value `when` into the deletion of pointer from the document kind. It
+// also accepts the value `implied`, which needs no change, and rejects any other.
 func deletes(when, kind, pointer, implied string) mover {
 	return func(value *yaml.Node, _ string, out *Moved) bool {
 		if value.Value == when {

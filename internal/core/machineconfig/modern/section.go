@@ -106,7 +106,8 @@ func (s Section) Overlaps(field string) bool {
 	return slices.ContainsFunc(s.pointers(), func(pointer string) bool { return merge.Within(field, pointer) || merge.Within(pointer, field) })
 }
 
-// Take removes the section from a legacy document, and adds its new form to out. After an error, discard both.
+// Take removes the section from a legacy document, and adds its new form to out, along with its YAML comments. It fails
+// for a setting without an exact equivalent, and both legacy and out must then be discarded.
 func (s Section) Take(legacy *yaml.Node, out *Moved) error {
 	for _, each := range s.fields {
 		value := yamlsyntax.Find(legacy, each.from)

@@ -144,6 +144,8 @@ func argumentsOf(documents []config.Document) []arguments {
 	return xslices.FlatMap(components, func(each component) []arguments { return each.argumentsIn(documents) })
 }
 
+// argumentsIn returns the component's extra arguments in the legacy document, and then those in its own document, if
+// any.
 func (c component) argumentsIn(documents []config.Document) []arguments {
 	legacy := c
 	modern := c

@@ -55,7 +55,8 @@ func (m *Machine) badContainerdParts(documents []config.Document) []Finding {
 	return append(findings, xslices.FlatMap(parts, containerdPart.findings)...)
 }
 
-// repeatedCustomization reports each CRI file entry after the first. Merging them would change running 1.14 nodes.
+// repeatedCustomization reports each machine.files entry for the CRI customization after the first. Ichor does not
+// merge them instead, because that would change the config of running Talos 1.14 nodes.
 func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 	if len(files) < 2 {
 		return nil

@@ -38,6 +38,7 @@ func (m *Machine) noDiskSpace(documents []config.Document) []Finding {
 	return findings
 }
 
+// ephemeralFillsSystemDisk reports whether EPHEMERAL is on the system disk without a size limit, as it is by default.
 func ephemeralFillsSystemDisk(documents []config.Document) bool {
 	const wholeDisk = 100
 

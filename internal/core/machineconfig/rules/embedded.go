@@ -190,6 +190,7 @@ func problemsOf(errs field.ErrorList) []fieldProblem {
 
 	for _, each := range errs {
 		words := each.Type.String()
+		words = strings.ToLower(words[:1]) + words[1:]
 		detail := each.Detail
 
 		// URL parse errors quote their input.
@@ -208,10 +209,8 @@ func problemsOf(errs field.ErrorList) []fieldProblem {
 			words += ": " + detail
 		}
 
-		problems = append(problems, fieldProblem{merge.FieldPointer(each.Field), errors.New(lowerFirst(words))})
+		problems = append(problems, fieldProblem{merge.FieldPointer(each.Field), errors.New(words)})
 	}
 
 	return problems
 }
-
-func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }

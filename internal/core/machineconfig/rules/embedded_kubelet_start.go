@@ -29,14 +29,13 @@ func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) 
 
 	var problems []fieldProblem
 
-	for _, each := range []struct {
-		field  string
-		period time.Duration
-	}{{wholeField, whole}, {criticalField, critical}} {
-		if each.period != 0 && each.period < time.Second {
-			problems = append(problems, fieldProblem{"/" + each.field, errors.New("must be 0s, or at least 1s")})
+	checkPeriod := func(field string, period time.Duration) {
+		if period != 0 && period < time.Second {
+			problems = append(problems, fieldProblem{"/" + field, errors.New("must be 0s, or at least 1s")})
 		}
 	}
+	checkPeriod(wholeField, whole)
+	checkPeriod(criticalField, critical)
 
 	if len(problems) > 0 {
 		return problems

@@ -125,6 +125,7 @@ func (m *Machine) lostNamedVIP(documents []config.Document) []Finding {
 	return findings
 }
 
+// listenPort returns the API server's port and the field that sets it. The flag secure-port overrides the port setting.
 func listenPort(documents []config.Document) (address, int) {
 	if at, values := flagOf(documents, apiServerComponent, "secure-port"); len(values) > 0 {
 		if port, err := strconv.Atoi(values[len(values)-1]); err == nil {

@@ -104,7 +104,7 @@ func isGates(value string) bool {
 
 	for each := range strings.SplitSeq(value, ",") {
 		name, on, _ := strings.Cut(strings.TrimSpace(each), "=")
-		if _, err := strconv.ParseBool(on); err != nil || !slices.Contains(known, name) {
+		if !etcdBoolean.fits(on) || !slices.Contains(known, name) {
 			return false
 		}
 	}
@@ -262,6 +262,7 @@ func EtcdFlags() []string {
 	names := slices.Concat(slices.Collect(maps.Keys(etcdFlags)), reservedEtcdFlags, slices.Collect(maps.Keys(etcdGateOf)), managedBefore114)
 
 	for _, name := range slices.Concat(etcdExperimental, []string{"initial-advertise-peer-urls", "advertise-client-urls"}) {
+		// The list already has the renamed flag, so add its old name. The two advertise flags have only one name.
 		if _, there := etcdFlags[name]; there {
 			name = experimental + name
 		}

@@ -80,6 +80,7 @@ func (m *Machine) rejectedGates(documents []config.Document, image componentImag
 	case image.id.Kind == k8s.KubeProxyConfig:
 		flagged = nil // with a config file, kube-proxy ignores the flag
 	case kubernetes.Minor() < fileCheckedAloneMinor:
+		// Before that version, a flag overrides the config file's gate before the kubelet checks it.
 		maps.DeleteFunc(configured, func(name string, _ gateSetting) bool { return flagged[name].name != "" })
 	}
 

@@ -72,7 +72,7 @@ func (m *Machine) portsClosedByRules(documents []config.Document) []Finding {
 	var findings []Finding
 
 	for _, each := range m.neededPorts(documents, flannelIn(m.manifestConfig(documents))) {
-		passing := []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}
+		passing := everything
 
 		for _, rule := range rulesFor(documents, each.protocol, each.port) {
 			if passing = intersection(passing, sourcesOf(rule)); len(passing) == 0 {

@@ -86,7 +86,8 @@ func (m *Machine) noAddress(documents []config.Document) []Finding {
 	return findings
 }
 
-// OnlyStaticAddresses returns a config's static addresses. only is true if it has some and no link uses DHCP.
+// OnlyStaticAddresses returns a config's static addresses. only is true if they are the machine's only source of an
+// address: one is on a real network, a link document turns off Talos' default DHCP, and no link asks for DHCP.
 func OnlyStaticAddresses(documents []config.Document) (addresses []netip.Addr, only bool) {
 	endsDefault := len(merge.FindAll[linkDocument](documents)) > 0
 	dhcp := len(merge.FindAll[config.NetworkDHCPConfig](documents)) > 0
@@ -148,11 +149,9 @@ func staticHostname(documents []config.Document) (address, string) {
 		return address{merge.IDOf(document), "/hostname"}, document.ConfigHostname
 	}
 
-	if machine, _ := merge.Legacy(documents); machine.MachineNetwork != nil {
-		return address{legacyID, "/machine/network/hostname"}, machine.MachineNetwork.NetworkHostname
-	}
+	machine, _ := merge.Legacy(documents)
 
-	return address{}, ""
+	return address{legacyID, "/machine/network/hostname"}, orEmpty(machine.MachineNetwork).NetworkHostname
 }
 
 // NodeName returns the name under which the kubelet registers, or "" if the config has no static hostname.

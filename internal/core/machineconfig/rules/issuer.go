@@ -73,7 +73,8 @@ func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 	if m.Running != nil {
 		running := tokenSettingsOf(m.Running)
 
-		// Going back to the defaults only warns: it undoes a harmful patch, or follows a new endpoint, which no node gets.
+		// Going back to the defaults only warns. It either undoes a harmful patch, or results from a changed endpoint, which
+		// Ichor never applies to a running node.
 		restoresDefaults := len(desired.rejects(defaults, false)) == 0 && len(defaults.rejects(desired, false)) == 0
 
 		if findings := desired.rejects(running, !restoresDefaults); len(findings) > 0 {

@@ -109,6 +109,7 @@ func legacyPlaces(kind string, fields []string) []string {
 			continue
 		}
 
+		// Write has the form "KIND (FIELD.SUBFIELD)" for one field, and "KIND" or "KIND, ADVICE" for a whole section.
 		_, within, ok := strings.Cut(row.Write, kind+" (")
 		field, _, _ := strings.Cut(strings.TrimSuffix(within, ")"), ".")
 

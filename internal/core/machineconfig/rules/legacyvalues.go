@@ -103,7 +103,7 @@ func (s *valueChecker) extraMount(at string, mount v1alpha1.ExtraMount) {
 	}
 
 	if mount.Type != "bind" && !slices.Contains(mount.Options, "bind") && !slices.Contains(mount.Options, "rbind") {
-		return
+		return // The other checks apply only to bind mounts.
 	}
 
 	switch clean := path.Clean(mount.Source); {

@@ -43,23 +43,19 @@ func badLinks(documents []config.Document) []Finding {
 	plan.legacy(documents)
 
 	for _, document := range documents {
-		plan.add(merge.IDOf(document), document)
+		switch typed := document.(type) {
+		case *network.BondConfigV1Alpha1:
+			plan.addMembers(merge.IDOf(typed), typed.BondLinks)
+		case *network.BridgeConfigV1Alpha1:
+			plan.addMembers(merge.IDOf(typed), typed.BridgeLinks)
+		case *network.VRFConfigV1Alpha1:
+			plan.addMembers(merge.IDOf(typed), typed.VRFLinks)
+		case *network.VLANConfigV1Alpha1:
+			plan.addVLAN(merge.IDOf(typed), typed)
+		}
 	}
 
 	return append(plan.findings, plan.cycles()...)
-}
-
-func (p *linkPlan) add(id merge.ID, document config.Document) {
-	switch typed := document.(type) {
-	case *network.BondConfigV1Alpha1:
-		p.addMembers(typed.MetaName, id, "/links", typed.BondLinks)
-	case *network.BridgeConfigV1Alpha1:
-		p.addMembers(typed.MetaName, id, "/links", typed.BridgeLinks)
-	case *network.VRFConfigV1Alpha1:
-		p.addMembers(typed.MetaName, id, "/links", typed.VRFLinks)
-	case *network.VLANConfigV1Alpha1:
-		p.addVLAN(id, typed)
-	}
 }
 
 // legacy records the legacy bonds and bridges. Machinery already checks them against each other.
@@ -80,10 +76,10 @@ func (p *linkPlan) addLegacyMembers(link, pointer string, members []string) {
 	}
 }
 
-// addMembers assigns members to a master link, and reports any that has one already: the kernel allows only one.
-func (p *linkPlan) addMembers(link string, id merge.ID, pointer string, members []string) {
+// addMembers makes link id the master of its members, and reports any that has one already: the kernel allows only one.
+func (p *linkPlan) addMembers(id merge.ID, members []string) {
 	for i, member := range members {
-		at := address{id, fmt.Sprintf("%s/%d", pointer, i)}
+		at := address{id, fmt.Sprintf("/links/%d", i)}
 
 		switch master, taken := p.masters[member]; {
 		case taken && master.id == id:
@@ -92,7 +88,7 @@ func (p *linkPlan) addMembers(link string, id merge.ID, pointer string, members 
 			p.findings = append(p.findings, findingf(id, at.pointer, "%s is in %s (%s) too, but a link can have only one master: remove it from one of the two", member, master.id, master.pointer))
 		default:
 			p.masters[member] = at
-			p.needs[link] = append(p.needs[link], need{member, at})
+			p.needs[id.Name] = append(p.needs[id.Name], need{member, at})
 		}
 	}
 }

@@ -149,14 +149,13 @@ func (s *valueChecker) mtu(pointer string, mtu int64) {
 func (s *valueChecker) route(pointer string, destination netip.Prefix, gateway, source netip.Addr) {
 	family := cmp.Or(destination.Addr(), gateway)
 
-	for _, part := range []struct {
-		field   string
-		address netip.Addr
-	}{{"gateway", gateway}, {"source", source}} {
-		if family.IsValid() && part.address.IsValid() && part.address.Is4() != family.Is4() {
-			s.add(pointer+"/"+part.field, fmt.Errorf("%s has a different address family than the rest of the route: write an IPv4 and an IPv6 route", part.address))
+	check := func(field string, address netip.Addr) {
+		if family.IsValid() && address.IsValid() && address.Is4() != family.Is4() {
+			s.add(pointer+field, fmt.Errorf("%s has a different address family than the rest of the route: write an IPv4 and an IPv6 route", address))
 		}
 	}
+	check("/gateway", gateway)
+	check("/source", source)
 }
 
 // bond finds settings that stop the kernel from creating the bond.

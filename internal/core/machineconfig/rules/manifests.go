@@ -122,9 +122,7 @@ func eachManifest(text string, visit func(*yaml.Node) bool) (err error) {
 			return err
 		case node.Kind != yaml.DocumentNode || len(node.Content) != 1 || isEmpty(node.Content[0]):
 			continue
-		}
-
-		if !visit(node.Content[0]) {
+		case !visit(node.Content[0]):
 			return nil
 		}
 	}

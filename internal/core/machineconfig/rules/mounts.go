@@ -89,6 +89,7 @@ func (m *Machine) harmfulMounts(documents []config.Document) []Finding {
 		case slices.ContainsFunc(earlier, func(each kubeletMount) bool { return hidesVolume(volumes, mount, each) }):
 			findings = append(findings, findingf(legacyID, mount.pointer, "%s covers the mount of a user volume, and hides the volume from the kubelet: "+
 				"move any data written through this mount, then remove it", mount.destination))
+		// mounts[0] is Talos' own mount of /var/mnt, in which no mount point can be created.
 		case below == mounts[0] && mount.source != mount.destination:
 			findings = append(findings, findingf(legacyID, mount.pointer, "%s is read-only in the kubelet, which does not start unless %s exists on the host: "+
 				"choose another destination", below.destination, mount.destination))

@@ -30,18 +30,9 @@ func OldForms(contract version.Contract, document config.Document) []modern.Sett
 		return !contract.Less(row.Since) && isSet(settings, row.Pointer)
 	})
 
-	var forms []modern.Setting
+	forms := deepest(present)
+	slices.SortStableFunc(forms, func(a, b modern.Setting) int { return strings.Compare(a.Pointer, b.Pointer) })
 
-	for _, row := range deepest(present) {
-		known := func(form modern.Setting) bool { return form.Pointer == row.Pointer }
-
-		// If several rows match a setting, the first one wins.
-		if !slices.ContainsFunc(forms, known) {
-			forms = append(forms, row)
-		}
-	}
-
-	slices.SortFunc(forms, func(a, b modern.Setting) int { return strings.Compare(a.Pointer, b.Pointer) })
-
-	return forms
+	// If several rows match a setting, the first one wins.
+	return slices.CompactFunc(forms, func(a, b modern.Setting) bool { return a.Pointer == b.Pointer })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
@@ -26,13 +27,9 @@ var reservedPaths = []string{
 
 // reservedPath returns the reserved path that equals or contains name.
 func reservedPath(name string) (string, bool) {
-	for _, owned := range reservedPaths {
-		if merge.Within(path.Clean("/"+name), owned) {
-			return owned, true
-		}
-	}
+	owned := lists.First(reservedPaths, func(owned string) bool { return merge.Within(path.Clean("/"+name), owned) })
 
-	return "", false
+	return owned, owned != ""
 }
 
 // overlapsReservedPath returns a reserved path that overlaps name. A mount at name would expose or hide it.
@@ -41,15 +38,10 @@ func overlapsReservedPath(name string) (string, bool) {
 		return owned, true
 	}
 
-	above := strings.TrimSuffix(path.Clean("/"+name), "/")
+	directory := strings.TrimSuffix(path.Clean("/"+name), "/")
+	contained := lists.First(reservedPaths, func(owned string) bool { return strings.HasPrefix(owned, directory+"/") })
 
-	for _, owned := range reservedPaths {
-		if strings.HasPrefix(owned, above+"/") {
-			return owned, true
-		}
-	}
-
-	return "", false
+	return contained, contained != ""
 }
 
 // reservedMounts finds mounts that expose reserved paths to a component or shadow them inside it.

@@ -273,9 +273,7 @@ var (
 
 // suggestsSecret reports whether a name suggests a secret. It matches whole words and suffixes, so not KEYBOARD.
 func suggestsSecret(variable string) bool {
-	words := strings.FieldsFunc(strings.ToLower(variable), func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < '0' || r > '9')
-	})
+	words := strings.FieldsFunc(strings.ToLower(variable), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
 
 	if len(words) == 0 {
 		return false

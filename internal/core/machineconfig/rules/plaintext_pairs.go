@@ -65,6 +65,7 @@ func IsFileContent(leaf merge.Leaf) bool {
 
 // HasCredentialLine reports whether a leaf is a file's content that assigns a value to a name that suggests a secret.
 func HasCredentialLine(leaf merge.Leaf) bool {
+	// A name that is only "key" is too generic to count.
 	namesSecret := func(match []string) bool { return match[1] != "key" && suggestsSecret(match[1]) }
 
 	return IsFileContent(leaf) && slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), namesSecret)

@@ -25,8 +25,8 @@ type podResources struct {
 	pointer          string
 	requests, limits meta.Unstructured
 
-	// usual holds Talos' default requests, which it applies regardless of the configured limits.
-	usual map[string]string
+	// defaults holds Talos' default requests, which it applies regardless of the configured limits.
+	defaults map[string]string
 }
 
 func resourcesIn(documents []config.Document) []podResources {
@@ -85,8 +85,8 @@ func badResources(documents []config.Document) []Finding {
 			limit := limits[name]
 
 			request, set := requests[name]
-			if !set && pod.usual[name] != "" {
-				request = resource.MustParse(pod.usual[name])
+			if !set && pod.defaults[name] != "" {
+				request = resource.MustParse(pod.defaults[name])
 				set = true
 			}
 

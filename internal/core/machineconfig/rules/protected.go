@@ -133,9 +133,8 @@ func forbiddenDeletion(id merge.ID, pointer string) error {
 func (m *Machine) protected(merged *merge.Config) []Finding {
 	var findings []Finding
 
-	base := m.Base
 	now := merged.Documents()
-	legacyBase, _ := merge.Find[*v1alpha1.Config](base)
+	legacyBase, _ := merge.Find[*v1alpha1.Config](m.Base)
 	legacyNow, _ := merge.Find[*v1alpha1.Config](now)
 
 	for _, leaf := range protectedLeaves {
@@ -144,7 +143,7 @@ func (m *Machine) protected(merged *merge.Config) []Finding {
 		}
 	}
 
-	before, after := protectedDocuments(base), protectedDocuments(now)
+	before, after := protectedDocuments(m.Base), protectedDocuments(now)
 
 	for id := range before {
 		if _, ok := after[id]; !ok {

@@ -184,7 +184,7 @@ func (c *registryChecker) misplaced(at address, mirror string, endpoint registri
 }
 
 // authServesFallback reports whether a mirrored registry's credentials are meant for pulls that fall back to it. That
-// is assumed only for a patch: in spec.registries, they may be meant for the endpoints of the same entry.
+// is assumed only if it has no TLS settings and is not in spec.registries, where they may be meant for its endpoints.
 func (c *registryChecker) authServesFallback(mirror string) bool {
 	return !c.SkipsFallback(mirror) && c.TLS[mirror] == nil && !slices.Contains(c.listed, mirror)
 }
@@ -265,8 +265,8 @@ func (c *registryChecker) values() {
 	}
 }
 
-// release finds the documents that a release of Talos cannot apply. Without a client certificate, its registry
-// controller crashes, and without a CA, it trusts none.
+// release finds the RegistryTLSConfigs that a Talos release with the defect BrokenRegistryTLS cannot apply. Without a
+// client certificate, its registry controller crashes. Without a CA, it trusts no certificate.
 func (c *registryChecker) release(talos version.Talos) {
 	if !talos.Has(version.BrokenRegistryTLS) {
 		return

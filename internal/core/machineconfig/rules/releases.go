@@ -66,7 +66,8 @@ func (m *Machine) volumeIDSelectors(documents []config.Document) []Finding {
 
 var clockDevice = regexp.MustCompile(`^/dev/ptp[^/]*$`)
 
-// otherClockDevices finds PTP devices not named /dev/ptp*, which newer Talos rejects. Any legacy server path is one.
+// otherClockDevices finds PTP devices not named /dev/ptp*, which newer Talos rejects. In the legacy list of time
+// servers, an entry that is a path names a PTP device.
 func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -29,6 +29,7 @@ var required = map[string]struct{ main, effect string }{
 // deletedDocument reports the deletion of a required document, unless a remaining document has its legacy section.
 func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
 	row, ok := required[id.Kind]
+	// Of the authorizers, only the two that Talos generates are required.
 	if !ok || (id.Kind == k8s.KubeAuthorizerConfig && id.Name != "node" && id.Name != "rbac") {
 		return nil
 	}

@@ -181,8 +181,9 @@ func legacyVIPs(documents []config.Document) []Finding {
 	return findings
 }
 
-// rejectedByTalos runs Talos' own validation, then repeats it per document to attribute the errors. WithLocal stops
-// machinery from checking the kubelet against its own range of Kubernetes versions.
+// rejectedByTalos runs Talos' own validation. If that fails, it validates each document again to attribute the errors,
+// and returns no warnings. WithLocal stops machinery from checking the kubelet against its own range of Kubernetes
+// versions.
 func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeMode) (refused []Finding, warnings []string) {
 	warnings, err := provider.ValidateAsClient(mode, validation.WithLocal())
 	if err == nil {

@@ -116,7 +116,7 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 	}
 }
 
-// isInvalidSegment reports whether part is an invalid path segment.
+// isInvalidSegment reports whether a path segment is empty or all dots, or has "=" or anything but visible ASCII.
 func isInvalidSegment(part string) bool {
 	return strings.Trim(part, ".") == "" || strings.ContainsFunc(part, func(r rune) bool { return r <= ' ' || r > '~' || r == '=' })
 }

@@ -102,7 +102,8 @@ func (f Field) Check() error {
 	return f.checkForm()
 }
 
-// checkForm rejects an address field whose text would be invalid with any IPv4 or IPv6 value. Free text is not checked.
+// checkForm rejects a field for an address whose text would be invalid with both a sample IPv4 and IPv6 address. It
+// skips a field with a placeholder for free text, such as host.values.KEY, which could complete it in any way.
 func (f Field) checkForm() error {
 	isFreeText := func(name string) bool { return ClaimOf(name) == "" && name != HostAddress }
 	if f.form.accepts == nil || slices.ContainsFunc(f.Names, isFreeText) {

@@ -191,8 +191,9 @@ func (q *query) recovered() *obstacle {
 	return nil
 }
 
-// rebalanced waits while Rook's PodDisruptionBudgets may reject the eviction of an OSD. It does not wait if an OSD of
-// this node is either down or out, because Ceph may then never become clean.
+// rebalanced blocks until Rook considers all placement groups clean, because its PodDisruptionBudgets may reject the
+// eviction of an OSD before. It does not if an OSD of this node is down but in, or up but out: Ceph may never get
+// clean.
 func (q *query) rebalanced() *obstacle {
 	causedHere := slices.ContainsFunc(q.own, func(d daemon) bool {
 		o, exists := q.osds[d.name]

@@ -17,9 +17,9 @@ func (h *host) diskAt(at string) *disk {
 	return lists.First(h.disks, func(d *disk) bool { return path.Clean(d.Path) == at })
 }
 
-// UnaddedDisks returns a message with the command that adds the prepared disks that a node lacks, or "" if Longhorn may
-// still add them. It reads the annotation only for a node without disks (longhorn-manager, syncDefaultDisks), and the
-// annotation lists at most one block disk.
+// UnaddedDisks returns a message with the command that adds the prepared disks that a node lacks. It returns "" if none
+// is missing, or if Longhorn may still add one from the Node's annotation. Longhorn reads that only for a node without
+// disks (longhorn-manager, syncDefaultDisks), and it lists at most one block disk.
 func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) string {
 	h := s.hosts.get(node)
 	if len(h.disks) == 0 && (h.longhorn == nil || slices.ContainsFunc(storage.Disks(spec), storage.Disk.MayBeAnnotated)) {

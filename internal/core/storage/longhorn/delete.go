@@ -77,7 +77,7 @@ func (s *State) removal(request *storage.Request, evict bool, operation string) 
 	return verdict
 }
 
-// check evaluates a volume under the strategy. If that permits a deletion, the data-loss guard must agree too.
+// check evaluates a volume under the strategy. A deletion also needs the volume detached, and a copy that survives.
 func (r *removal) check(v *volumeState) storage.VolumeVerdict {
 	result := r.state.hosts.ifCurrent(r.volume)(v)
 
@@ -131,8 +131,8 @@ func (r *removal) volume(v *volumeState) storage.VolumeVerdict {
 	return pass()
 }
 
-// evictsEmpty reports whether Longhorn can evict a volume without data. It must attach the volume for that, so all
-// replicas must be able to start. This stays true during the attachment, until the replicas are marked healthy.
+// evictsEmpty reports whether Longhorn can evict a volume that has no data. Longhorn must attach it for that, so all
+// replicas must be able to start. The result stays true during that attachment, until the replicas are marked healthy.
 func (r *removal) evictsEmpty(v *volumeState) bool {
 	if r.scheduler == nil || v.strictLocal() || v.faulted() {
 		return false

@@ -99,7 +99,8 @@ func (t Ticket) wait() storage.VolumeVerdict {
 	return pending(storage.ReasonVolumeBusy, fmt.Sprintf("waiting for its %s to finish (attachment ticket %s)", task, t.ID))
 }
 
-// lastReplica checks a volume whose last replica is here. Longhorn blocks the drain for it, unless it may go offline.
+// lastReplica checks Longhorn's own drain rule. Unless its node-drain-policy allows it, Longhorn blocks the drain of a
+// node with a volume's last usable replica. The volume must then be permitted to go offline, or get another replica.
 func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
 	policy := b.state.settings.v1[settingDrainPolicy]
 	released := policy == policyAlwaysAllow || (policy == policyAllowIfStopped && v.detached())

@@ -8,7 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
+// offline decides on a volume that is unavailable while the node is down. It passes with a warning if the volume is
+// detached, or is attached here and the drain is still to come. Otherwise it blocks with the given reason.
 func (b reboot) offline(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
 	if result := b.staysDetached(v, reason); result != pass() {
 		return result
@@ -54,7 +55,7 @@ func (b reboot) staysDetached(v *volumeState, reason storage.Reason) storage.Vol
 	case v.Spec.Standby:
 		// Longhorn never detaches a standby volume, and never salvages one.
 		return needUser(reason, "is a standby volume with no replica on another node, so activate it, or %s", b.state.commands.replicasAdvice(v, v.Spec.NumberOfReplicas+1))
-	case b.state.kubernetesNodes == 1:
+	case b.state.kubernetesNodes == 1: // There is no other node to evict to or to rebuild on.
 	case cordonEvicts && v.rebuildsDisabled():
 		return needUser(reason, "would be attached for an eviction that cannot finish, so %s", b.state.commands.rebuildLimitAdvice())
 	case rebuildsOffline && !settings.enabled(settingAutoSalvage, ""):

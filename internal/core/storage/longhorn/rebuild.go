@@ -22,8 +22,6 @@ const (
 // rebuilds predicts whether Longhorn gives degraded volumes their replicas back.
 type rebuilds struct{ state *State }
 
-func rebuildsOf(s *State) rebuilds { return rebuilds{s} }
-
 // plan enables offline rebuilding for degraded volumes, because by default Longhorn rebuilds only attached ones.
 func (b rebuilds) plan(recovery *Recovery) {
 	for i := range b.state.volumes {
@@ -46,6 +44,7 @@ func (b rebuilds) plan(recovery *Recovery) {
 	}
 }
 
+// hasEnded reports whether an offline rebuild that Ichor enabled has finished, cannot finish, or was turned off.
 func (b rebuilds) hasEnded(v *volumeState) bool {
 	return b.state.disks.intactReplicas(v) >= b.attainableReplicas(v) || v.faulted() || v.Spec.OfflineRebuilding == offlineDisabled
 }

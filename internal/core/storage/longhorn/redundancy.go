@@ -177,7 +177,7 @@ func (n redundancy) require(v *volumeState, c copies, required int) storage.Volu
 	case c.here+c.elsewhere >= n.state.replicaNodes && !n.state.hosts.awaitsReplacementNode(v):
 		result = needUser(storage.ReasonVolumeDegraded, "add a storage node, because each one has a replica already")
 	default:
-		result = rebuildsOf(n.state).await(v, c.deletedNode)
+		result = rebuilds{n.state}.await(v, c.deletedNode)
 	}
 
 	if c.elsewhere == 0 {

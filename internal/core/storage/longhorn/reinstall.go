@@ -61,7 +61,7 @@ func (s *State) PlanRecovery() Recovery {
 		}
 	}
 
-	rebuildsOf(s).plan(&recovery)
+	rebuilds{s}.plan(&recovery)
 
 	return recovery
 }

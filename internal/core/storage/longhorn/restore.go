@@ -12,10 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// LostByRestore returns the volumes that lose their data if etcd is restored to s, and only the remaining nodes keep
-// their disks. Longhorn then knows only the replicas and shards in s (controller/monitor/disk_monitor.go). If current
-// is readable, it shows which of those still exist, which nodes are down, and which newer volumes Longhorn would
-// forget.
+// LostByRestore returns the volumes that lose their data if etcd is restored to the snapshot s, and only the remaining
+// nodes keep their disks. Longhorn then knows only the replicas and shards in s (controller/monitor/disk_monitor.go).
+// current is the live state. If readable, it shows which of them still exist, which nodes are down, and newer volumes.
 func (s *State) LostByRestore(remaining []string, current *State) []string {
 	evaluated := s
 	if current.Installed() {

@@ -70,7 +70,7 @@ func (v *volumeState) attaching() bool {
 // healthy reports whether the replica has all data. An engine that lists its replicas is authoritative; without one,
 // only the timestamps are known.
 func (v *volumeState) healthy(r *Replica) bool {
-	if !r.Spec.Active || r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
+	if !r.Spec.Active || !r.intact() {
 		return false
 	}
 

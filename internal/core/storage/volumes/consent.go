@@ -89,7 +89,8 @@ func Risks(running []byte, disks []Disk) []string {
 	return risks
 }
 
-// riskOf returns why a volume's partition is unsafe, and the edit that helps once it exists. Both are "" if safe.
+// riskOf returns why a data volume's partition is unsafe, and the edit that helps once it exists, or "" twice. It is
+// unsafe if two Longhorn disks share a device, or if Talos would create an empty copy at a boot without its disk.
 func (l layout) riskOf(r request) (risk, edit string) {
 	own, partition, found := l.partition(r.id)
 	if !found || !IsData(r.id) || strings.HasPrefix(r.id, constants.SwapVolumePrefix) {

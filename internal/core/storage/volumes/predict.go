@@ -167,8 +167,8 @@ func (l layout) members(documents []config.Document) []Placement {
 	return placements
 }
 
-// takenAsMember reports whether Talos would make a member of a disk with a format. It skips partitioned disks and LUKS,
-// and keeps the members that are of the document's own kind. Source: Talos, matchingMemberDevices.
+// takenAsMember reports whether Talos would overwrite a disk with this format for the document's array or volume group.
+// It skips partitioned disks and LUKS, and keeps the members of that kind. Source: Talos, matchingMemberDevices.
 func takenAsMember(document config.Document, format string) bool {
 	own := "lvm2-pv"
 	if _, isArray := document.(config.RAIDArrayConfig); isArray {

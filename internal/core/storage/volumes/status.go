@@ -92,9 +92,7 @@ func (s Statuses) Of(id string) Status {
 }
 
 // Select returns the status of each of the volumes.
-func (s Statuses) Select(ids []string) Statuses {
-	return xslices.Map(ids, s.Of)
-}
+func (s Statuses) Select(ids []string) Statuses { return xslices.Map(ids, s.Of) }
 
 // Unready returns the unusable volumes, the failed ones first. Talos creates no volume while an earlier one fails.
 func (s Statuses) Unready() Statuses {

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // mistakes is the maximum edit distance of a suggestion.
@@ -45,22 +47,17 @@ func Longer(name string, candidates []string) string {
 	}
 
 	capital := strings.ToUpper(name[:1]) + name[1:]
-	found := ""
-
-	for _, candidate := range candidates {
+	hasWord := func(candidate string) bool {
 		rest, begins := strings.CutPrefix(candidate, name)
-		if !strings.HasSuffix(candidate, capital) && (!begins || rest == "" || rest[0] < 'A' || rest[0] > 'Z') {
-			continue
-		}
+		isFirstWord := begins && rest != "" && 'A' <= rest[0] && rest[0] <= 'Z'
 
-		if found != "" {
-			return ""
-		}
-
-		found = candidate
+		return isFirstWord || strings.HasSuffix(candidate, capital)
+	}
+	if found := xslices.Filter(candidates, hasWord); len(found) == 1 {
+		return found[0]
 	}
 
-	return found
+	return ""
 }
 
 // distance returns the Levenshtein distance.

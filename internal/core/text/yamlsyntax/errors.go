@@ -4,6 +4,7 @@ package yamlsyntax
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -49,9 +50,7 @@ func Explain(data []byte, err error) *Error {
 
 	if line, advice := adviceFor(data, detail); advice != "" {
 		fault.Message += ": " + advice
-		if line > 0 {
-			fault.Line = line
-		}
+		fault.Line = cmp.Or(line, fault.Line)
 	}
 
 	return fault

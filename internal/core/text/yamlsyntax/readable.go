@@ -138,7 +138,8 @@ func contains(node *yaml.Node, text string) bool {
 	return strings.Contains(own, text) || slices.ContainsFunc(node.Content, func(child *yaml.Node) bool { return contains(child, text) })
 }
 
-// withBlocks returns a copy in which space replaces the last space of each line of a block.
+// withBlocks returns a copy whose literal blocks survive encoding. In each line that ends with a space, the string
+// space replaces it. A block that starts with indentation, which the encoder could lose, becomes a quoted string.
 func withBlocks(node *yaml.Node, space string) *yaml.Node {
 	copied := *node
 	copied.Content = make([]*yaml.Node, len(node.Content))
