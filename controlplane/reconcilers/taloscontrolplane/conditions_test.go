@@ -88,7 +88,7 @@ func combine(changes ...func(*observation)) func(*observation) {
 // contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist. Each
 // case changes a healthy control plane of three Machines, and gives the start of one condition as "status reason:
 // message". withCondition sets a condition, with its status and message, on the Machines with the given numbers.
-func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
+func TestEveryConditionReasonFollowsFromTheState(t *testing.T) {
 	const (
 		available          = controlplanev1.AvailableCondition
 		member             = controlplanev1.MachineEtcdMemberHealthyCondition
