@@ -115,6 +115,7 @@ func (s slimmer) talosConfig(in any) (any, error) {
 	return config, nil
 }
 
+// reference saves memory: it interns the strings of ref, and reuses the string name if ref.Name equals it.
 func (s slimmer) reference(ref *clusterv1.ContractVersionedObjectReference, name string) {
 	ref.Kind, ref.APIGroup = s.Text(ref.Kind), s.Text(ref.APIGroup)
 	ref.Name = launch.Same(ref.Name, name)

@@ -21,19 +21,14 @@ import (
 // changeOfTalosConfig allows only changes that can reach a running machine, as Cluster API's in-place update contract
 // requires. Any change is allowed before the first render, and for a MachinePool, which gets new instances.
 func changeOfTalosConfig(_ admission.Request, before, after *bootstrapv1.TalosConfig) (field.ErrorList, []string) {
-	if !isRendered(before) || isOfPool(after) {
+	rendered := before.Status.ConfigContract != "" || before.Status.DataSecretName != ""
+	ofPool := util.HasOwner(after.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
+
+	if !rendered || ofPool {
 		return nil, nil
 	}
 
 	return validation.ChangeOfRenderedConfig(before.Spec, after.Spec, before.Status.ConfigContract), nil
-}
-
-func isRendered(config *bootstrapv1.TalosConfig) bool {
-	return config.Status.ConfigContract != "" || config.Status.DataSecretName != ""
-}
-
-func isOfPool(config *bootstrapv1.TalosConfig) bool {
-	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
 
 // changeOfStorage allows every change, but warns if a volume, which may already exist on nodes, is changed or removed.

@@ -30,7 +30,7 @@ func (a crossObjectChecks) workerTaints(ctx context.Context, patch *bootstrapv1.
 	clusters := &clusterv1.ClusterList{}
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if namespace := client.InNamespace(patch.Namespace); a.reader.List(ctx, clusters, namespace) != nil || a.reader.List(ctx, configs, namespace) != nil {
-		return nil
+		return nil // The patch is admitted unchecked if the cache cannot be read.
 	}
 
 	for i := range clusters.Items {

@@ -58,7 +58,10 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 		}
 	}
 
-	if !oldest.IsZero() || !hasStarted(object) {
+	_, bootstrapped := object.Annotations[controlplanev1.BootstrapAnnotation]
+	started := bootstrapped || ptr.Deref(object.Status.Replicas, 0) > 0 || ptr.Deref(object.Status.Initialization.ControlPlaneInitialized, false)
+
+	if !oldest.IsZero() || !started {
 		return oldest, newest
 	}
 
@@ -68,11 +71,4 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 	}
 
 	return wanted, wanted
-}
-
-// hasStarted reports whether the control plane has Machines or was ever bootstrapped.
-func hasStarted(object *controlplanev1.TalosControlPlane) bool {
-	_, bootstrapped := object.Annotations[controlplanev1.BootstrapAnnotation]
-
-	return bootstrapped || ptr.Deref(object.Status.Replicas, 0) > 0 || ptr.Deref(object.Status.Initialization.ControlPlaneInitialized, false)
 }

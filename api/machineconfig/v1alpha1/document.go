@@ -3,6 +3,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ func (d *Document) TalosJSON(values Values) ([]byte, error) {
 		object["version"] = talosVersion
 	} else {
 		object["apiVersion"] = talosVersion
-		object["kind"] = d.talosKind()
+		object["kind"] = cmp.Or(talosKinds[d.Kind], string(d.Kind))
 	}
 
 	out, err := json.Marshal(object)
@@ -71,6 +72,7 @@ func (d *Document) TalosJSON(values Values) ([]byte, error) {
 	return out, nil
 }
 
+// unionError explains why the document does not set exactly the one field that its kind names.
 func (d *Document) unionError() error {
 	populated := d.populated()
 
@@ -80,28 +82,13 @@ func (d *Document) unionError() error {
 	case d.member(d.Kind) == nil:
 		return fmt.Errorf("kind %q is not known", d.Kind)
 	case len(populated) == 0:
-		return fmt.Errorf("%s: the field %s is not set", d.Kind, memberJSON(d.Kind))
+		return fmt.Errorf("%s: the field %s is not set", d.Kind, d.Kind.FieldName())
 	default:
 		fields := make([]string, 0, len(populated))
 		for _, kind := range populated {
-			fields = append(fields, memberJSON(kind))
+			fields = append(fields, kind.FieldName())
 		}
 
-		return fmt.Errorf("%s: sets %s; only %s may be set", d.Kind, strings.Join(fields, " and "), memberJSON(d.Kind))
+		return fmt.Errorf("%s: sets %s; only %s may be set", d.Kind, strings.Join(fields, " and "), d.Kind.FieldName())
 	}
-}
-
-// memberJSON is the JSON name of a kind's field.
-func memberJSON(kind DocumentKind) string {
-	field, _ := reflect.TypeFor[Document]().FieldByName(string(kind))
-
-	return jsonName(field)
-}
-
-func (d *Document) talosKind() string {
-	if kind, ok := talosKinds[d.Kind]; ok {
-		return kind
-	}
-
-	return string(d.Kind)
 }

@@ -49,6 +49,7 @@ func escapePointer(name string) string {
 // talosValuer is implemented by types whose form in Talos differs from that in the API server.
 type talosValuer interface{ talosValue() any }
 
+// value converts v to the maps, lists and scalars of a Talos document. at is the position of v, for errors.
 func (e *talosEncoder) value(v reflect.Value, at place) (any, error) {
 	if valuer, ok := reflect.TypeAssert[talosValuer](v); ok && v.Kind() != reflect.Pointer {
 		return valuer.talosValue(), nil
@@ -81,6 +82,7 @@ func (e *talosEncoder) value(v reflect.Value, at place) (any, error) {
 	}
 }
 
+// structValue converts the set fields of a struct to a map. It resolves references and collects forbidden fields.
 func (e *talosEncoder) structValue(v reflect.Value, at place) (any, error) {
 	out := make(map[string]any, v.NumField())
 

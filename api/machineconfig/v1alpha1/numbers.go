@@ -13,8 +13,7 @@ import (
 // Numbers that a schema's integers cannot hold (fractions, and integers beyond 63 bits) are integers or strings in the
 // API server and JSON numbers in Talos. Their text is never parsed to a float, so no digit is lost.
 
-// unmarshalNumber decodes a JSON number or string. A number that is not an int32 is kept as a string. The CRD schema
-// validates the content of strings.
+// unmarshalNumber decodes a JSON number or string. Anything but an int32 is kept as a string, which the CRD validates.
 func unmarshalNumber(data []byte, out *intstr.IntOrString) error {
 	if len(data) > 0 && data[0] == '"' {
 		var text string

@@ -88,13 +88,13 @@ func typeError(data json.RawMessage, t reflect.Type, path string) error {
 
 func fieldTypeError(data json.RawMessage, t reflect.Type, path string) error {
 	values := map[string]json.RawMessage{}
-	_ = json.Unmarshal(data, &values) // what is no object has no fields
+	_ = json.Unmarshal(data, &values) // If data is not an object, the caller reports that.
 
 	for field := range t.Fields() {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		name := jsonName(field)
 
 		value := data
-		at := path // of an embedded struct, whose fields stand in the same object
+		at := path // A field without a name is an embedded struct, whose fields are in the same JSON object.
 		if name != "" {
 			value = values[name]
 			at = strings.TrimPrefix(path+"."+name, ".")
@@ -114,7 +114,7 @@ func fieldTypeError(data json.RawMessage, t reflect.Type, path string) error {
 
 func entryTypeError(data json.RawMessage, t reflect.Type, path string) error {
 	values := map[string]json.RawMessage{}
-	_ = json.Unmarshal(data, &values) // what is no object has no fields
+	_ = json.Unmarshal(data, &values) // If data is not an object, the caller reports that.
 
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if err := typeError(values[key], t.Elem(), fmt.Sprintf("%s[%s]", path, key)); err != nil {
@@ -127,7 +127,7 @@ func entryTypeError(data json.RawMessage, t reflect.Type, path string) error {
 
 func itemTypeError(data json.RawMessage, t reflect.Type, path string) error {
 	var values []json.RawMessage
-	_ = json.Unmarshal(data, &values) // what is no list has no items
+	_ = json.Unmarshal(data, &values) // If data is not a list, the caller reports that.
 
 	for i, value := range values {
 		if err := typeError(value, t.Elem(), fmt.Sprintf("%s[%d]", path, i)); err != nil {

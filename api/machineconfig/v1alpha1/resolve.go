@@ -102,6 +102,7 @@ func (e *talosEncoder) invalid(ref Reference, err error) {
 	e.faults = append(e.faults, ReferenceFault{Reference: ref, Message: ref.Source.String() + " " + err.Error(), Err: err})
 }
 
+// single sets the target field to the value of one reference. It is an error if the field also has a literal value.
 func (e *talosEncoder) single(to target, ref Reference) {
 	if _, hasLiteral := to.object[to.name]; hasLiteral {
 		e.fault(ref, to.name+" is set as well; set one of the two")

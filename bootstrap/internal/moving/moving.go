@@ -94,7 +94,7 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 
 		if missing != (missingLabel{}) {
 			unlabeled.Add(key.Kind+" "+key.Name, missing.message)
-			reason = max(reason, missing.reason) // independent of the order of keys
+			reason = max(reason, missing.reason) // Any reason will do, but it must not depend on the order of keys.
 		}
 	}
 
@@ -143,7 +143,8 @@ func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, objec
 	return l.write(ctx, key, object)
 }
 
-// write patches the label onto the object, and records a success or a rejection. Results are as for label.
+// write patches the label onto the object, and records a success or a rejection in l.attempts. It returns why the label
+// is still missing, or the zero value if there is nothing to report yet.
 func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata) (missingLabel, error) {
 	next := attempt{version: object.ResourceVersion, at: l.clock.Now()}
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil,

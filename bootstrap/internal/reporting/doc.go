@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reporting holds what the bootstrap reconcilers share: targeting messages, status patches, failure messages
-// and batched watches.
+// Package reporting holds what the bootstrap reconcilers share: messages, status patches and batched watches.
 package reporting

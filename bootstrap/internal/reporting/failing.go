@@ -96,7 +96,8 @@ func (f *Failing) Message(object types.UID, err error) string {
 	return state.reported
 }
 
-// ReportReadFailure returns fault for a retry. Once Message reports it, it also sets the given conditions to Unknown.
+// ReportReadFailure returns fault, so that the reconcile is retried. If the failure has lasted long enough to be
+// reported, it first sets the given conditions of now to Unknown, and writes the status.
 func (f *Failing) ReportReadFailure(ctx context.Context, writer Writer, before, now pause.Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
 	reported := f.Message(now.GetUID(), fault)
 	if reported == "" {

@@ -70,7 +70,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, nil
 	}
 
-	if ours, err := r.responsible(ctx, cluster); !ours || err != nil {
+	if responsible, err := r.responsible(ctx, cluster); !responsible || err != nil {
 		return ctrl.Result{}, err
 	}
 

@@ -104,6 +104,7 @@ func (r *Reconciler) evaluateObject(ctx context.Context, seen observation) (obje
 	found := objectEvaluation{warnings: warnings}
 
 	_, resolveErr := r.Inputs.Live(ctx, seen.config.Namespace).Credentials(seen.config)
+	// An error without a reason is a failed read, not a mistake in the object.
 	if resolveErr != nil && machineconfig.ReasonOf(resolveErr) == "" {
 		return found, resolveErr
 	}

@@ -147,7 +147,7 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 			return err
 		}
 
-		if !state.exists(secrets.BundleName(cluster.Name)) {
+		if bundleMissing := state.versionOf(secrets.BundleName(cluster.Name)) == (inputs.Version{}); bundleMissing {
 			if state.lost, err = r.lost(ctx, cluster); err != nil {
 				return err
 			}
@@ -184,8 +184,6 @@ func (s clusterState) versionOf(name string) inputs.Version {
 
 	return inputs.Version{}
 }
-
-func (s clusterState) exists(name string) bool { return s.versionOf(name) != inputs.Version{} }
 
 // lost explains why a missing bundle must not be regenerated, or returns "" if it was never created.
 func (r *Reconciler) lost(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {

@@ -152,7 +152,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 	return requeueForNotice(done), nil
 }
 
-// act decides and executes, leaving time to report a failure. The action is nil if observation failed.
+// act reads the data Secret, then decides on an action and executes it. The action is nil if the read failed.
 func (r *Reconciler) act(ctx context.Context, seen observation) (action, outcome, error) {
 	ctx, cancel := reporting.WithStatusReserve(ctx)
 	defer cancel()

@@ -33,20 +33,20 @@ const (
 func (r *Reconciler) recordCreated(config *bootstrapv1.TalosConfig, secret *corev1.Secret, rendered machineconfig.Config, recreated bool) {
 	metrics.Rendered()
 
-	if recreated {
-		before := "before the machine had joined"
-		if ownedByPool(config) {
-			before = "but new MachinePool instances need it"
-		}
-
-		metrics.DataSecretWritten(metrics.Recreated)
-		r.Recorder.Eventf(config, secret, corev1.EventTypeWarning, eventDataSecretRecreated, actionRender,
-			"Secret %s was deleted %s; rendered it again with contract %s", secret.Name, before, rendered.Contract)
+	if !recreated {
+		metrics.DataSecretWritten(metrics.Created)
 
 		return
 	}
 
-	metrics.DataSecretWritten(metrics.Created)
+	before := "before the machine had joined"
+	if ownedByPool(config) {
+		before = "but new MachinePool instances need it"
+	}
+
+	metrics.DataSecretWritten(metrics.Recreated)
+	r.Recorder.Eventf(config, secret, corev1.EventTypeWarning, eventDataSecretRecreated, actionRender,
+		"Secret %s was deleted %s; rendered it again with contract %s", secret.Name, before, rendered.Contract)
 }
 
 func (r *Reconciler) recordUpdated(config *bootstrapv1.TalosConfig, secret *corev1.Secret, rendered machineconfig.Config) {

@@ -51,7 +51,7 @@ func (r *Reconciler) execute(ctx context.Context, seen observation, next action)
 	case adopt:
 		return adopted(next.name, seen.owner.machine.Kind), nil
 	case refuse:
-		return refused(next), reconcile.TerminalError(errors.New(next.message))
+		return outcome{dataSecret: falseState(next.reason, next.message)}, reconcile.TerminalError(errors.New(next.message))
 	case skipLostSecret:
 		return secretNotNeeded(seen.config.Name, next.message), nil
 	case render:
@@ -61,7 +61,8 @@ func (r *Reconciler) execute(ctx context.Context, seen observation, next action)
 	return outcome{}, fmt.Errorf("action %T is not known", next)
 }
 
-// keep restores status from the Secret's annotations, as needed after a move, and checks the cluster's secrets.
+// keep returns the outcome for a data Secret that stays unchanged. The outcome has the Secret's annotations, which
+// restore the status after a move, and the result of checking the cluster's secrets.
 func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
 	done := existingSecretOutcome(secret)
 	done.bundle = conditionState{} // unchanged, unless the check below has a result
@@ -89,7 +90,9 @@ func isEmpty(secret *corev1.Secret) bool { return len(secret.Data[dataKey]) == 0
 
 func existingSecretOutcome(secret *corev1.Secret) outcome {
 	if isEmpty(secret) {
-		return damaged(secret.Name)
+		message := fmt.Sprintf("Secret %s has no value for the key %q: delete the Secret to regenerate it", secret.Name, dataKey)
+
+		return outcome{dataSecret: falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason, message)}
 	}
 
 	return available(secret)

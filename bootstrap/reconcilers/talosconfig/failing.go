@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed,
-// because varying error text would cause a write per retry. Conflicts are just retried.
+// explain returns done with a condition for actErr, if no condition describes that error yet. The message is fixed,
+// except for RBAC errors, because varying text would cause a write per retry. Conflicts are not reported.
 func (r *Reconciler) explain(seen observation, next action, done outcome, actErr error) outcome {
 	_, rendering := next.(render)
 
@@ -59,7 +59,8 @@ func (r *Reconciler) isBrieflyStale(config *bootstrapv1.TalosConfig, fault error
 	return stale && r.failing.Message(config.UID, fault) == ""
 }
 
-// creationFailed sets the data Secret condition without the usual delay, to replace any outdated "waiting" message.
+// creationFailed returns done with a false data Secret condition, unless fault is a conflict. It does so even while
+// cause is still empty, so that an outdated "waiting" message does not stay.
 func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, cause string) outcome {
 	if apierrors.IsConflict(fault) {
 		return done

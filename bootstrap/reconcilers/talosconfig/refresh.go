@@ -159,7 +159,8 @@ func (r *Reconciler) fingerprint(ctx context.Context, seen observation, observed
 	return r.Inputs.Fingerprint(ctx, observed, inputs.ContentVersion(bundle), seen.config.Status.ConfigContract)
 }
 
-// keepSecretAfterFailure reports a render failure while the existing Secret stays usable.
+// keepSecretAfterFailure returns the outcome of a failed render for a MachinePool, whose existing Secret stays usable.
+// It caches the outcome under the fingerprint current, so that the same inputs are not rendered again.
 func (r *Reconciler) keepSecretAfterFailure(seen observation, secret *corev1.Secret, current inputs.Fingerprint, in renderInputs, err error) (outcome, error) {
 	failure, err := failed(in, err)
 	if failure == (outcome{}) {

@@ -102,13 +102,6 @@ func available(secret *corev1.Secret) outcome {
 	}
 }
 
-func damaged(name string) outcome {
-	return outcome{
-		dataSecret: falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
-			fmt.Sprintf("Secret %s has no value for the key %q: delete the Secret to regenerate it", name, dataKey)),
-	}
-}
-
 func adopted(name, kind string) outcome {
 	return outcome{
 		dataSecretName: name,
@@ -124,10 +117,6 @@ func secretNotNeeded(name, message string) outcome {
 		dataSecret:     trueState(bootstrapv1.TalosConfigDataSecretNotNeededReason, message),
 		rendered:       trueState(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
-}
-
-func refused(next refuse) outcome {
-	return outcome{dataSecret: falseState(next.reason, next.message)}
 }
 
 // failed classifies a render error. Bundle and input errors become conditions and are terminal; others are retried.
@@ -252,7 +241,8 @@ func summarize(config *bootstrapv1.TalosConfig) error {
 		)})
 }
 
-// rootCauses returns the conditions that are root causes of not being ready, or all if there are none.
+// rootCauses returns the types of the conditions that make up Ready: those that are false for a reason of their own, or
+// all relevant ones if there is no such condition.
 func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	relevant := summarized
 

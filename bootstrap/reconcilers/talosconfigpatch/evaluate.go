@@ -100,6 +100,7 @@ func (p *pass) render(seen inputs.Observed, pin string) (groupResult, error) {
 
 	for _, patch := range applied {
 		spec := &patch.Object().Spec
+		// A patch changes nothing if none of its documents and deletions does.
 		if ineffectiveEntries[patch.Object().Name] == len(spec.Documents)+len(spec.Deletions) {
 			found.ineffective.Insert(patch.Object().Name)
 		}

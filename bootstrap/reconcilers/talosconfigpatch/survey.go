@@ -50,6 +50,7 @@ func (s *survey) lifetime(settle time.Duration) time.Duration {
 	return maxAge
 }
 
+// has reports whether the survey evaluated this version of the patch.
 func (s *survey) has(patch *bootstrapv1.TalosConfigPatch) bool {
 	found, ok := s.patches[patch.Name]
 
@@ -166,7 +167,11 @@ func (p *pass) evaluateGroup(ctx context.Context, into *survey, group inputs.Gro
 		// There is no time left for the other groups.
 		return err
 	default:
-		into.recordReadFailure(applied, err)
+		into.unread = true
+
+		for _, found := range applied {
+			found.unread = cmp.Or(found.unread, err)
+		}
 
 		return nil
 	}
@@ -177,14 +182,6 @@ func (p *pass) evaluateGroup(ctx context.Context, into *survey, group inputs.Gro
 	}
 
 	return nil
-}
-
-func (s *survey) recordReadFailure(applied []*findings, why error) {
-	s.unread = true
-
-	for _, found := range applied {
-		found.unread = cmp.Or(found.unread, why)
-	}
 }
 
 // count adds the group's machines to each patch's counts and returns their number.
@@ -296,6 +293,7 @@ func patchGenerations(all []bootstrapv1.RenderedInput) map[string]int64 {
 	return found
 }
 
+// add records the render result of the machine group called name, which has the given number of machines.
 func (f *findings) add(name string, machines int32, result groupResult) {
 	f.groups++
 	f.rendered += machines

@@ -122,8 +122,7 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 
 	for i := range storages {
 		targeted, err := targeting.Cluster(storages[i].Spec.ClusterTargeting, cluster.Namespace, cluster)
-		invalidTargeting := err != nil
-		mayTarget := targeted || invalidTargeting
+		mayTarget := targeted || err != nil // An invalid selector may be meant for this Cluster.
 
 		if value := storages[i].Labels[clusterv1.WatchLabel]; value != "" && mayTarget {
 			return value == r.WatchFilter, nil

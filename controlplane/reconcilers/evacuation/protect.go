@@ -71,7 +71,8 @@ func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	return errors.Join(errs...)
 }
 
-// setHooks adds or removes hooks. It uses no lock, because Cluster API's frequent writes to a new Machine would win.
+// setHooks adds the hook annotations if present is true, and otherwise removes them. It patches without an optimistic
+// lock, which would keep conflicting with Cluster API's frequent writes to a new Machine.
 func setHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, present bool, hooks ...string) error {
 	if !slices.ContainsFunc(hooks, func(hook string) bool { return metav1.HasAnnotation(machine.ObjectMeta, hook) != present }) {
 		return nil

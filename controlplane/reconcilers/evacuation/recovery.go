@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// recoverStorage restores the Longhorn nodes that new Machines inherit by name, and has degraded volumes rebuilt. It
-// runs when the set of joined Machines changes or an operation awaits rebuilds, and then until nothing is pending.
+// recoverStorage restores the Longhorn nodes that new Machines inherit by name, and has degraded volumes rebuilt. To
+// save requests, it does nothing while the joined Machines equal memo.checked, which it sets once nothing is pending.
 func (r *Reconciler) recoverStorage(ctx context.Context, seen *observation) error {
 	if seen.awaitsRebuilds {
 		seen.memo.checked = nil

@@ -17,7 +17,6 @@ import (
 	"k8s.io/client-go/tools/events"
 	clientretry "k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -134,8 +133,9 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 	return errors.Join(errs...)
 }
 
-// secondClusterReport returns the next value of the SecondCluster annotation. serving describes a former member that
-// serves now, or is "". The first message is kept, and emitted as an event, until none has served for quietPeriod.
+// secondClusterReport returns the next value of the SecondCluster annotation, which warns that a former member serves
+// old data. serving is that warning from this pass, or "". The first warning is emitted as an event, and is kept until
+// no pass has had one for quietPeriod.
 func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, serving string) string {
 	key := client.ObjectKeyFromObject(tcp)
 	now := r.Clock.Now()
@@ -179,11 +179,4 @@ func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten [
 
 		return r.Client.Patch(ctx, changed, objects.IfUnchanged(tcp))
 	})
-}
-
-func machines(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) ([]clusterv1.Machine, error) {
-	list := &clusterv1.MachineList{}
-	err := reader.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name})
-
-	return list.Items, err
 }

@@ -26,6 +26,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/resetguard"
 	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -63,7 +64,7 @@ func (r *Reconciler) newWatch(ctx context.Context, cluster *clusterv1.Cluster, t
 	w := &watch{client: r.Client, live: r.APIReader, recorder: r.Recorder, clock: r.Clock, cluster: cluster, tcp: tcp}
 	bundle, bundleErr := r.Secrets.Read(secret)
 	rotation, rotationErr := secrets.CARotationOf(secret)
-	w.machines, err = machines(ctx, r.Client, cluster)
+	w.machines, err = objects.Machines(ctx, r.Client, client.ObjectKeyFromObject(cluster))
 
 	if err := cmp.Or(bundleErr, rotationErr, err); err != nil {
 		return nil, err
@@ -127,6 +128,7 @@ func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
 		seen.Wiped = errors.Is(node.Err, talos.ErrMaintenance)
 	}
 
+	// A member is forgotten after its lifetime, unless its TalosHost is retained or cannot be read.
 	if seen.Now.Sub(m.Since) > former.Lifetime {
 		host, err := w.hostOf(ctx, m)
 		seen.Retained = err != nil || host.Status.Phase == infrastructurev1.HostRetained
@@ -134,7 +136,7 @@ func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
 
 	// Before acting, read the Machines live: a stale cache could hide a new Machine that the node now belongs to.
 	if m.Next(seen) != former.Watch {
-		if seen.Machines, result.err = machines(ctx, w.live, w.cluster); result.err != nil {
+		if seen.Machines, result.err = objects.Machines(ctx, w.live, client.ObjectKeyFromObject(w.cluster)); result.err != nil {
 			return result
 		}
 	}
@@ -202,7 +204,8 @@ func (w *watch) stop(ctx context.Context, m former.Member, servesOldData bool) e
 	return err
 }
 
-// checkErasure returns the extra disks to wipe, or else why the node keeps its data, and the age of the data it used.
+// checkErasure returns the extra disks to wipe on a former member's node, and the age of the storage state that allows
+// the wipe. If the node must keep its data, it returns only whyKept.
 func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []string, whyKept string, age time.Duration) {
 	host, err := w.hostOf(ctx, m)
 	if err != nil {

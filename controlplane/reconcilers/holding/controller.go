@@ -151,7 +151,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 		resume(cluster)
 	case err != nil && holder.IsWaitingCopy(cluster):
 		r.pauseCopy(cluster)
-	case err != nil, record.AdmitsCluster(cluster), r.endsMove(record, cluster): // Fail or claim below.
+	case err != nil, record.AdmitsCluster(cluster), r.endsMove(record, cluster): // The code below returns err, or claims the cluster.
 	case holder.WasRefused(cluster) || !record.MaySucceed(holder.ManagerOf(cluster, "")):
 		pause(cluster, record.Refusal(cluster), record.Term())
 		delete(cluster.Annotations, controlplanev1.HolderAnnotation)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -68,10 +69,10 @@ func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 
 // reportsOn is true for an unpaused ClusterClass Cluster with a TalosControlPlane, once its topology is reconciled.
 func reportsOn(cluster *clusterv1.Cluster) bool {
-	ours := cluster.Spec.ControlPlaneRef.APIGroup == controlplanev1.GroupVersion.Group
-	paused := cluster.Spec.Paused != nil && *cluster.Spec.Paused
+	hasTalosControlPlane := cluster.Spec.ControlPlaneRef.APIGroup == controlplanev1.GroupVersion.Group
+	paused := ptr.Deref(cluster.Spec.Paused, false)
 
-	return ours && !paused && cluster.Spec.Topology.IsDefined() && isCurrent(cluster, clusterv1.ClusterTopologyReconciledCondition)
+	return hasTalosControlPlane && !paused && cluster.Spec.Topology.IsDefined() && isCurrent(cluster, clusterv1.ClusterTopologyReconciledCondition)
 }
 
 func isCurrent(o object, conditionType string) bool {
@@ -80,7 +81,8 @@ func isCurrent(o object, conditionType string) bool {
 	return condition != nil && condition.ObservedGeneration == o.GetGeneration()
 }
 
-// clusterCondition returns the control plane's RolledOut condition for its Cluster, unless it is paused or stale.
+// clusterCondition returns the RolledOut condition for the control plane's Cluster. It is that of the control plane,
+// but false while the control plane is paused or has not reported on its current generation.
 func clusterCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 	plan := tcp.Status.Plan
 	condition := metav1.Condition{Type: controlplanev1.RolledOutCondition, Status: metav1.ConditionFalse}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -16,11 +17,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// setConditions derives the conditions from those of the Machines, so a briefly unreachable node changes none.
+// setConditions sets the control plane's conditions. They are derived from those of the Machines, which have a grace
+// period, so a briefly unreachable node changes none.
 func setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
 	tcp := seen.controlPlane
 	machines := seen.ownedMachines()
 	members := controlplane.EtcdOf(seen.snapshot)
+	withUpToDateCondition := xslices.Filter(machines, func(m *clusterv1.Machine) bool { return conditions.Has(m, controlplanev1.MachineUpToDateCondition) })
 
 	for _, condition := range []metav1.Condition{
 		initializedCondition(seen, decision),
@@ -34,7 +37,7 @@ func setConditions(ctx context.Context, seen *observation, decision controlplane
 		deletingCondition(tcp, decision),
 		aggregate(ctx, machines, clusterv1.MachineReadyCondition, controlplanev1.MachinesReadyCondition,
 			controlplanev1.MachinesNotReadyReason, controlplanev1.MachinesReadyUnknownReason, controlplanev1.MachinesReadyReason),
-		aggregate(ctx, withUpToDateCondition(machines), clusterv1.MachineUpToDateCondition, controlplanev1.MachinesUpToDateCondition,
+		aggregate(ctx, withUpToDateCondition, clusterv1.MachineUpToDateCondition, controlplanev1.MachinesUpToDateCondition,
 			controlplanev1.MachinesNotUpToDateReason, controlplanev1.MachinesUpToDateUnknownReason, controlplanev1.MachinesUpToDateReason),
 	} {
 		setCondition(tcp, condition, maxMessage)
@@ -103,12 +106,6 @@ func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision controlpl
 	}
 
 	return trueCondition(controlplanev1.DeletingCondition, controlplanev1.DeletingReason, decision.Message)
-}
-
-func withUpToDateCondition(machines []*clusterv1.Machine) []*clusterv1.Machine {
-	return slices.DeleteFunc(slices.Clone(machines), func(m *clusterv1.Machine) bool {
-		return !conditions.Has(m, controlplanev1.MachineUpToDateCondition)
-	})
 }
 
 // aggregate merges a condition across Machines, as Cluster API does.

@@ -45,6 +45,8 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	reportedAlarms := map[etcd.MemberID]bool{}
 
 	for _, member := range members.Members {
+		alarmed := slices.ContainsFunc(members.Alarms, func(alarm etcd.Alarm) bool { return alarm.Member == member.ID })
+
 		switch {
 		case member.Evidence < etcd.ByNameAndAddress:
 			problems = append(problems, fmt.Sprintf("member %s matches no Machine", member))
@@ -55,7 +57,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 			problems = append(problems, fmt.Sprintf("member %s is a learner and cannot vote until it catches up", member))
 		case member.Healthy():
 		case seen.etcdMemberStatus(member.Host) == metav1.ConditionTrue: // unreachable within the grace period
-		case seen.etcdMemberStatus(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
+		case seen.etcdMemberStatus(member.Host) == metav1.ConditionUnknown && !alarmed:
 			unreachable = append(unreachable, fmt.Sprintf("member %s %s", member, member.Problem))
 		default:
 			problems = append(problems, fmt.Sprintf("member %s %s", member, member.Problem))
@@ -87,10 +89,6 @@ func (o *observation) etcdMemberStatus(name string) metav1.ConditionStatus {
 	}
 
 	return ptr.Deref(conditions.Get(m.object, controlplanev1.MachineEtcdMemberHealthyCondition), metav1.Condition{}).Status
-}
-
-func alarmed(members etcd.Cluster, id etcd.MemberID) bool {
-	return slices.ContainsFunc(members.Alarms, func(alarm etcd.Alarm) bool { return alarm.Member == id })
 }
 
 // allTrue is true when there are Machines and a condition is true of each.

@@ -161,6 +161,7 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 	}
 
 	delay := r.retries.When(key)
+	// Keep an earlier requeue, except the short one after an action: a failing action must back off.
 	if result.RequeueAfter > afterAction {
 		delay = min(delay, result.RequeueAfter)
 	}

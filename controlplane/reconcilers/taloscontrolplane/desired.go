@@ -5,6 +5,7 @@ package taloscontrolplane
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -96,15 +97,7 @@ func deletionFor(timeouts controlplanev1.MachineDeletionTimeouts) clusterv1.Mach
 }
 
 func gatesFor(extra []clusterv1.MachineReadinessGate) []clusterv1.MachineReadinessGate {
-	out := slices.Clone(readinessGates)
-
-	for _, gate := range extra {
-		if !slices.ContainsFunc(out, func(other clusterv1.MachineReadinessGate) bool { return other.ConditionType == gate.ConditionType }) {
-			out = append(out, gate)
-		}
-	}
-
-	return out
+	return xslices.Deduplicate(slices.Concat(readinessGates, extra), func(gate clusterv1.MachineReadinessGate) string { return gate.ConditionType })
 }
 
 // newConfig builds a Machine's TalosConfig. Cluster API later makes the Machine its owner instead of the control plane.

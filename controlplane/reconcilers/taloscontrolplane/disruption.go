@@ -38,7 +38,8 @@ func (m *machine) hasStorageHook() bool {
 	return metav1.HasAnnotation(m.object.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation)
 }
 
-// acquireLease takes the Deletion entry that an action needs. It returns a conflict if the lease changed since the plan was made.
+// acquireLease takes the Deletion entry of the disruption lease for the Machine that the action disrupts, if any. It
+// returns a conflict if the lease changed since the plan was made.
 func (r actor) acquireLease(ctx context.Context, seen *observation, action controlplane.Action) error {
 	name := controlplane.Disrupts(seen.snapshot, action)
 	if name == "" || seen.lease == nil {

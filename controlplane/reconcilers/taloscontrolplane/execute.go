@@ -17,9 +17,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig,
-// which is needed to detect the first API server.
+// execute runs the decision's action. If there is none or it fails, it does the routine maintenance instead. That
+// includes the kubeconfig, which is needed to detect the first API server.
 func (r *Reconciler) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+	// An etcd restore replaces all members, so every Machine becomes a former member.
 	if seen.snapshot.ControlPlane.HeldForRestore {
 		if err := r.actor().recordFormerMembers(ctx, seen, func(*controlplane.Machine) bool { return true }); err != nil {
 			return err
@@ -57,8 +58,8 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 	return err
 }
 
-// hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. A deleted
-// Cluster is not checked: only its pause stops the deletion.
+// hasLostCluster reports whether the action would change nodes although another manager holds the cluster. It is false
+// for a deleted Cluster, whose deletion only a pause can stop.
 func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
 	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -93,20 +94,14 @@ func (o *observation) evaluateHealth(gracePeriod time.Duration) {
 		out.Conditions = slices.Clone(m.object.Status.Conditions)
 
 		for _, each := range current {
-			replace(out.Conditions, each)
+			if existing := meta.FindStatusCondition(out.Conditions, each.Type); existing != nil {
+				*existing = each
+			}
 		}
 	}
 }
 
-func replace(all []metav1.Condition, by metav1.Condition) {
-	for i := range all {
-		if all[i].Type == by.Type {
-			all[i] = by
-		}
-	}
-}
-
-// disconnectedFor returns how long probing has been impossible, or zero.
+// disconnectedFor returns how long there has been no connection to the nodes, or zero, and records when that began.
 func (o *observation) disconnectedFor() time.Duration {
 	switch {
 	case o.nodes != nil:
@@ -120,6 +115,7 @@ func (o *observation) disconnectedFor() time.Duration {
 	return o.snapshot.Now.Sub(o.plane.disconnectedSince)
 }
 
+// lastObservation returns the node from its last probe or, if probed is false, a node whose Err explains why.
 func (o *observation) lastObservation(last view, probed bool) talos.Node {
 	switch {
 	case probed:
@@ -133,7 +129,8 @@ func (o *observation) lastObservation(last view, probed bool) talos.Node {
 	}
 }
 
-// withGracePeriod keeps a condition unchanged while the node is unreachable within the grace period.
+// withGracePeriod returns the condition to report. If current only says that the node cannot be inspected, the previous
+// condition stays during the grace period, and afterward the reason becomes ConnectionDown.
 func withGracePeriod(gracePeriod time.Duration, current metav1.Condition, before *metav1.Condition, unreachableFor time.Duration) metav1.Condition {
 	neverInspected := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
 
@@ -307,9 +304,7 @@ func hostnameMismatch(spec *bootstrapv1.TalosConfigSpec, machine string, node ta
 }
 
 func appendToTalosHealthy(all []metav1.Condition, note string) {
-	for i := range all {
-		if all[i].Type == controlplanev1.MachineTalosHealthyCondition && note != "" {
-			all[i].Message = strings.TrimPrefix(all[i].Message+". "+note, ". ")
-		}
+	if healthy := meta.FindStatusCondition(all, controlplanev1.MachineTalosHealthyCondition); healthy != nil && note != "" {
+		healthy.Message = strings.TrimPrefix(healthy.Message+". "+note, ". ")
 	}
 }

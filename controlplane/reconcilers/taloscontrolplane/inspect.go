@@ -50,8 +50,8 @@ type inspection struct {
 	snapshot controlplane.Snapshot
 }
 
-// inspect returns a copy of the snapshot with the nodes' state. It probes when forced, due, or when a starting node
-// changed, and otherwise reuses the last result. Nodes are probed together for a consistent view.
+// inspect returns a copy of the snapshot with the state of the nodes. It probes all nodes together, for a consistent
+// view, if force is set, a result has expired, or a starting node has changed. Otherwise it reuses the last results.
 func (r prober) inspect(ctx context.Context, seen *observation, force bool) inspection {
 	found := inspection{fresh: seen.fresh, checked: seen.checked, views: seen.plane.views, snapshot: seen.snapshot}
 	snapshot := &found.snapshot
@@ -181,7 +181,7 @@ func (r prober) workloadNodes(ctx context.Context, cluster types.NamespacedName)
 	return controlplane.Nodes{Known: true, Items: nodes}
 }
 
-// apiServerResponds probes the API server once etcd is bootstrapped. The bootstrap record keeps the first success.
+// apiServerResponds reports whether the Kubernetes API server is ready. It does not probe before etcd has a member.
 func (r prober) apiServerResponds(ctx context.Context, seen *observation, s *controlplane.Snapshot) bool {
 	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set {
 		return false
@@ -205,8 +205,8 @@ func (r prober) apiServerResponds(ctx context.Context, seen *observation, s *con
 	return true
 }
 
-// endpointIsServed probes the endpoint before a new cluster is started, because a running cluster's secrets may be
-// restored before its Machines. Only a server signed by the cluster CA counts.
+// endpointIsServed reports whether a server signed by the cluster CA responds at the control-plane endpoint. If so, no
+// new cluster may be started: a running cluster's secrets may have been restored before its Machines.
 func (r prober) endpointIsServed(ctx context.Context, seen *observation) bool {
 	if seen.cluster == nil || seen.bundle == nil || !seen.cluster.Spec.ControlPlaneEndpoint.IsValid() {
 		return false
@@ -301,7 +301,8 @@ func (r intervals) fastProbeInterval(seen *observation, i int) time.Duration {
 	known := &seen.snapshot.Machines[i]
 
 	heldByHook := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
-	started := seen.initialized() && passesReadinessGates(m)
+	unmet := func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(m, gate.ConditionType) }
+	started := seen.initialized() && !slices.ContainsFunc(readinessGates, unmet)
 
 	// A Machine without an address cannot be probed; a watch reports the address.
 	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || heldByHook || started || len(m.Status.Addresses) == 0 {
@@ -311,11 +312,8 @@ func (r intervals) fastProbeInterval(seen *observation, i int) time.Duration {
 	return min(r.poll, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/ageToIntervalRatio))
 }
 
-func passesReadinessGates(machine *clusterv1.Machine) bool {
-	return !slices.ContainsFunc(readinessGates, func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(machine, gate.ConditionType) })
-}
-
-// probeStarting probes only the starting nodes that are due. It returns all views, and whether a full probe is due.
+// probeStarting probes the starting nodes whose shortened interval has passed, and returns the views of all nodes. due
+// is true if all nodes must be probed now, for example because a starting node has changed.
 func (r prober) probeStarting(ctx context.Context, seen *observation) (views map[types.UID]view, due bool) {
 	var (
 		starting             []*machine

@@ -158,10 +158,8 @@ func (r creator) isNameInUse(ctx context.Context, seen *observation, name string
 	key := client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}
 
 	for _, object := range []client.Object{&clusterv1.Machine{}, &bootstrapv1.TalosConfig{}} {
-		if err := r.client.Get(ctx, key, object); client.IgnoreNotFound(err) != nil {
-			return false, err
-		} else if err == nil {
-			return true, nil
+		if err := r.client.Get(ctx, key, object); !apierrors.IsNotFound(err) {
+			return err == nil, err
 		}
 	}
 
@@ -175,7 +173,7 @@ func (r creator) isNameInUse(ctx context.Context, seen *observation, name string
 
 	err := seen.kinds.try(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.client.Get(ctx, key, infrastructure) })
 
-	// Creation works without read permission, and collisions are rare.
+	// Ignore a failed read: creation works without read permission, and name collisions are rare.
 	return err == nil, ctx.Err()
 }
 
@@ -247,6 +245,7 @@ func controlPlaneIsLive(ctx context.Context, live client.Reader, cached *control
 	return tcp.UID == cached.UID && tcp.DeletionTimestamp.IsZero(), nil
 }
 
+// setHook adds the pre-terminate hook to the named Machine if on is true, and otherwise removes it.
 func (r actor) setHook(ctx context.Context, seen *observation, name string, on bool) error {
 	if on {
 		return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, new(""))

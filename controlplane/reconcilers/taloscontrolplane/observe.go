@@ -365,7 +365,7 @@ func (o *observation) readMachines() {
 			o.invalid = errors.Join(o.invalid, err)
 		}
 
-		// Ichor does not manage nodes of other bootstrap providers.
+		// An orphan gets adopted, but Ichor does not manage the nodes of other bootstrap providers.
 		out.Orphan = out.Orphan && nodeops.Covers(m.object)
 		out.Operation = m.operation(o.lease)
 

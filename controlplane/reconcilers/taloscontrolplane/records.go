@@ -24,7 +24,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// recordBootstrap stores the record on the bundle Secret, which outlives the control plane, and then on the latter.
+// recordBootstrap stores the record of the etcd bootstrap in an annotation: first on the bundle Secret, which outlives
+// the control plane, and then on the control plane.
 func (r actor) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
@@ -199,6 +200,7 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 	return seen.nodes.ShutDown(ctx, m.object.Name, seen.checked)
 }
 
+// release removes the control plane's finalizer.
 func (r actor) release(ctx context.Context, seen *observation) error {
 	err := r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) {
 		controllerutil.RemoveFinalizer(tcp, controlplanev1.TalosControlPlaneFinalizer)

@@ -18,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	kerrors "k8s.io/apimachinery/pkg/util/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/collections"
@@ -312,7 +313,7 @@ func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machin
 }
 
 func ownedConditions(machine *clusterv1.Machine) []metav1.Condition {
-	return slices.DeleteFunc(slices.Clone(machine.Status.Conditions), func(c metav1.Condition) bool { return !slices.Contains(machineConditions, c.Type) })
+	return xslices.Filter(machine.Status.Conditions, func(c metav1.Condition) bool { return slices.Contains(machineConditions, c.Type) })
 }
 
 // reportRemediation updates the OwnerRemediated condition, which Cluster API's MachineHealthCheck creates and removes.
@@ -336,21 +337,12 @@ func (r reporter) reportRemediation(ctx context.Context, m *machine, note *contr
 	}
 
 	err = helper.Patch(ctx, after, patch.WithOwnedConditions{Conditions: []string{controlplanev1.MachineOwnerRemediatedCondition}})
-	if err != nil && !isOnlyNotFound(err) {
+
+	if kerrors.FilterOut(err, apierrors.IsNotFound) != nil { // The helper aggregates its errors.
 		return err
 	}
 
 	return nil
-}
-
-func isOnlyNotFound(err error) bool {
-	if apierrors.IsNotFound(err) {
-		return true
-	}
-
-	all, ok := err.(interface{ Errors() []error })
-
-	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !isOnlyNotFound(part) })
 }
 
 // remediation returns a function that updates a Machine's OwnerRemediated condition or, after recovery, removes it. It

@@ -35,7 +35,7 @@ type metadataReader struct {
 	metadata *metav1.PartialObjectMetadata
 }
 
-// Get reads an unstructured object's metadata into r.metadata, and leaves the object empty. It passes others through.
+// Get reads a typed object as usual. For an unstructured one, it only fills r.metadata, and leaves the object empty.
 func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
 	whole, ok := object.(*unstructured.Unstructured)
 	if !ok {

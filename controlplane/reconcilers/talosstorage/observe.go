@@ -140,8 +140,8 @@ func (r *Reconciler) converged(ctx context.Context, target *clusterv1.Cluster, m
 	})
 }
 
-// sameGeneration reports whether a node runs the current generation. A move resets the generation to 1, so any higher
-// running one counts until the next edit, or a Machine known only by its bootstrap data would never match again.
+// sameGeneration reports whether a node runs the current generation of a TalosStorage. A move resets that to 1, so any
+// higher one matches then. Otherwise a node that is known only by its bootstrap data would never match again.
 func sameGeneration(running, current int64) bool {
 	return running == current || (current == 1 && running > 1)
 }

@@ -20,8 +20,7 @@ import (
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=patch
 
 // keepCredentials makes hosts owners of a cluster's bundle and talosconfig, so that these Secrets are not garbage
-// collected until the last host is wiped. Every retained host is an owner. So is one provisioned host, or a foreground
-// deletion of the Cluster would remove the Secrets before any host is retained.
+// collected until the last host is wiped. It acts if next changes the host's phase, and always for a provisioned host.
 func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Record) error {
 	cluster := s.Record.Claim.ClusterName
 	if cluster == "" || (next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned) {
@@ -43,6 +42,8 @@ func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Reco
 }
 
 // updateOwners adds or removes the host as an owner of the Secret, and deletes a Secret that is left without owners.
+// Every retained host is an owner. So is one provisioned host, or a foreground deletion of the Cluster would remove the
+// Secret before any host is retained.
 func (e executor) updateOwners(ctx context.Context, s *scope, secret *corev1.Secret, next hosts.Record) error {
 	self := secrets.HostReference(s.host)
 	changed := secret.DeepCopy()

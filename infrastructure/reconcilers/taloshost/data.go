@@ -51,8 +51,8 @@ func readData(ctx context.Context, live client.Reader, s *scope, justRendered bo
 	return secret, hosts.DataCurrent, nil
 }
 
-// trackData remembers that a host was seen without bootstrap data, so data that appears next is freshly rendered. That
-// data counts as current until the host has to wait with it for any reason, or the manager restarts.
+// trackData records whether the host's bootstrap data counts as freshly rendered. That starts when the host is seen
+// without data, since any later data is new. It ends once the host has to wait with the data, or the manager restarts.
 func (r *Reconciler) trackData(s *scope, before hosts.Record, decision hosts.Decision) {
 	key := client.ObjectKeyFromObject(s.host)
 	absent := decision.Record.Phase == infrastructurev1.HostAvailable || s.Install.Data == hosts.DataMissing || decision.Call == hosts.DiscardData

@@ -125,8 +125,9 @@ func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
 
-// drainSkipped reports whether the Machine is deleted in the foreground, or its drain may have been skipped without the
-// user excluding it. From 1.14 on, Cluster API skips the drain if the TalosHostMachine was deleted first.
+// drainSkipped reports whether the Node of a deleted Machine may not have been drained: the deletion is in the
+// foreground, or no drain is recorded although the user did not exclude it. From 1.14 on, Cluster API also skips the
+// drain if the TalosHostMachine was deleted first.
 func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.TalosHostMachine) bool {
 	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
 	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()

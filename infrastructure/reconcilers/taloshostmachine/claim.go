@@ -24,8 +24,6 @@ func (s *scope) freeHosts(ctx context.Context, watchFilter string) ([]*infrastru
 	return slices.DeleteFunc(free, func(host *infrastructurev1.TalosHost) bool { return !watchfilter.Selects(watchFilter, host) }), err
 }
 
-func (s *scope) adopts() bool { return s.object.Spec.Mode == infrastructurev1.HostModeAdopt }
-
 func (s *scope) storeClaim(ctx context.Context, d hosts.BindingDecision) error {
 	host := d.Claim
 	claim := infrastructurev1.HostClaim{ClusterName: s.machine.Spec.ClusterName, MachineName: s.machine.Name, HostMachineName: s.object.Name}

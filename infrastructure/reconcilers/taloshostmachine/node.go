@@ -141,7 +141,7 @@ func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *core
 // belongsToAnother reports whether a Node is that of another host, by Ichor's provider ID or else the system UUID. An
 // adopted Node's provider ID is ignored: it may name an earlier TalosHost, and cannot be changed.
 func (s *scope) belongsToAnother(node *corev1.Node) bool {
-	if id := node.Spec.ProviderID; strings.HasPrefix(id, hosts.ProviderIDPrefix) && !s.adopts() {
+	if id := node.Spec.ProviderID; strings.HasPrefix(id, hosts.ProviderIDPrefix) && s.object.Spec.Mode != infrastructurev1.HostModeAdopt {
 		return id != hosts.ProviderID(s.host)
 	}
 

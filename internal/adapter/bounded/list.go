@@ -82,7 +82,8 @@ func Pages[L client.ObjectList](ctx context.Context, list Lister[L], options met
 	}
 }
 
-// List joins the pages of a built-in kind, without the large fields that Ichor never uses. It fails above MaxKept.
+// List reads all pages of a built-in kind and returns them as one list, without the large fields that Ichor never uses.
+// It fails if the items exceed MaxKept.
 func List[L client.ObjectList](ctx context.Context, list Lister[L], options metav1.ListOptions) (last L, _ error) {
 	var (
 		items []runtime.Object

@@ -73,7 +73,7 @@ func (c *Cache) State(ctx context.Context, cluster client.ObjectKey, namespace s
 	return c.mirror(cluster, a).state(ctx)
 }
 
-// mirror starts watching a cluster, unless a concurrent call has done so.
+// mirror returns the cluster's running mirror, or starts one, which removes itself from the cache when it stops.
 func (c *Cache) mirror(cluster client.ObjectKey, a api) *mirror {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -27,8 +27,8 @@ type listed struct {
 	resourceVersion string
 }
 
-// catchUp applies the changes that were made while the lists were read. Its cost does not grow with the number of
-// objects, so the state of any Longhorn can be recent enough for a reboot.
+// catchUp applies the changes that were made while the lists were read, by watching each kind briefly. Its cost does
+// not grow with the number of objects, so even the state of a large Longhorn can be recent enough for a reboot.
 func (a api) catchUp(ctx context.Context, lists []listed) error {
 	ctx, cancel := context.WithTimeout(ctx, expiry.Limit)
 	defer cancel()

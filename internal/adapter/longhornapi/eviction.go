@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/retry"
@@ -118,7 +119,7 @@ func update(ctx context.Context, c client.Client, namespace, name string, change
 
 		return patch(ctx, c, node, newSpec, newRecord)
 	})
-	if err != nil && !notServed(err) {
+	if client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
 		return fmt.Errorf("update Longhorn node %s: %w", name, err)
 	}
 

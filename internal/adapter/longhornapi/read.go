@@ -110,7 +110,8 @@ func locate(ctx context.Context, reader client.Reader, preferred string) (string
 	return "", nil
 }
 
-// diagnose uses the CRD to tell a missing or unsupported Longhorn from one that cannot be read.
+// diagnose returns the state after listing Longhorn's nodes failed with cause. The CRD shows whether Longhorn is not
+// installed, has an unsupported API version, or just cannot be read.
 func diagnose(ctx context.Context, reader client.Reader, cause error) *longhorn.State {
 	object, err := volumeCRD(ctx, reader)
 	if apierrors.IsNotFound(err) {
@@ -152,8 +153,6 @@ func confirmAbsence(ctx context.Context, reader client.Reader) *longhorn.State {
 
 	return longhorn.NotInstalled()
 }
-
-func notServed(err error) bool { return meta.IsNoMatchError(err) || apierrors.IsNotFound(err) }
 
 // forEach lists objects one page at a time, so that they are never all in memory.
 func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, visit func(*unstructured.Unstructured) error) error {

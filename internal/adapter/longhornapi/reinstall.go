@@ -47,7 +47,7 @@ func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error)
 	return found, err
 }
 
-// GiveUpChangedDisks lists a Longhorn node's disks as previous ones, so that Recover replaces any that changed.
+// GiveUpChangedDisks records the current disks of a Longhorn node, so that Recover later replaces any that changed.
 func GiveUpChangedDisks(ctx context.Context, c client.Client, node string) error {
 	if installed, err := HasCRDs(ctx, c); !installed {
 		return err

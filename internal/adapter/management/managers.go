@@ -91,8 +91,7 @@ type Installation struct {
 	Webhooks WebhookServer
 }
 
-// Install applies all components except the CRDs, with the webhooks pointing to a local port. Until the manager runs,
-// requests that they match fail.
+// Install applies all components but the CRDs. Its webhooks point to a local port, and fail until the manager runs.
 func (c *Cluster) Install(ctx context.Context, components Components) (installation Installation, err error) {
 	objects := make([]*unstructured.Unstructured, len(components.Others))
 

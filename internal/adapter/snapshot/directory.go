@@ -57,20 +57,20 @@ func (d Directory) Put(_ context.Context, name string, content io.Reader) error 
 
 		file, err := root.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
-			return d.stable(err)
+			return d.withoutTempName(err)
 		}
 
 		_, err = io.Copy(file, content)
 		if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-			return d.stable(errors.Join(err, root.Remove(partial)))
+			return d.withoutTempName(errors.Join(err, root.Remove(partial)))
 		}
 
 		return root.Rename(partial, filepath.Join(d.Path, name))
 	})
 }
 
-// stable removes the random file name from an error, so that a repeated failure has the same message.
-func (d Directory) stable(err error) error {
+// withoutTempName removes the random file name from an error, so that a repeated failure has the same message.
+func (d Directory) withoutTempName(err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("write to %s: %w", filepath.Join(d.Root, d.Path), failed.Err)
 	}

@@ -37,8 +37,8 @@ func (n *Nodes) Revert(ctx context.Context, machine string, config []byte, check
 
 // Try applies a config that Talos reverts after the timeout. A second call would make it revert to the tried config.
 //
-// A node that has booted from its disk does not report its persistent config. Passing its active config as previous
-// makes it do so, which lets any manager end try mode early.
+// previous, if not nil, is the active config, and is staged first. Only then does a node that has booted from its disk
+// report a persistent config, which lets any manager end try mode early.
 func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte, timeout time.Duration, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := once.claim(ctx, s); err != nil {
@@ -92,7 +92,7 @@ func unusedTarget(address string) string {
 	return "[" + nonce + address + "]"
 }
 
-// apply drops the response and the text of any error, because Talos quotes the config in both.
+// apply sends a config to the node. It drops the response and the text of any error, because both quote the config.
 func (s *session) apply(ctx context.Context, request *machineapi.ApplyConfigurationRequest) error {
 	return s.call(ctx, operationTimeout, func(ctx context.Context) error {
 		_, err := s.conn.machine.ApplyConfiguration(ctx, request)

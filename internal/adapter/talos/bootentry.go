@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// DefaultEntry reads which boot entry is the default on a node that runs the image from before an upgrade.
+// DefaultEntry reads whether a node's running image is its default boot entry: in sd-boot if uki is set, else in GRUB.
 func (n *Nodes) DefaultEntry(ctx context.Context, machine string, uki bool) (entry nodeops.DefaultEntry, _ error) {
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
 		if uki {

@@ -86,6 +86,7 @@ func (f failure) classify(code codes.Code, where candidate) *nodeError {
 	}
 }
 
+// refusal explains the TLS alert with which the node rejected the client certificate.
 func (f failure) refusal(where candidate) *nodeError {
 	switch f.alert {
 	case alertCertificateExpired:

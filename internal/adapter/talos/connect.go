@@ -96,7 +96,7 @@ func ClusterConfig(ctx context.Context, reader client.Reader, cluster *clusterv1
 	var found *bootstrapv1.TalosClusterConfig
 
 	for i := range list.Items {
-		if ok, err := targeting.Cluster(list.Items[i].Spec.ClusterTargeting, cluster.Namespace, cluster); !ok || err != nil {
+		if !targeting.Matches(list.Items[i].Spec.ClusterTargeting, cluster.Namespace, cluster) {
 			continue
 		}
 

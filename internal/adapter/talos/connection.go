@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
-	"k8s.io/utils/clock"
 )
 
 // Dialer opens a network connection to a host and port.
@@ -109,11 +108,9 @@ func (c *connection) drop() {
 	c.mu.Unlock()
 
 	if last {
-		_ = c.grpc.Close() // as above
+		_ = c.grpc.Close() // fails only if already closed
 	}
 }
-
-func (c *connection) reusable(clock clock.PassiveClock) bool { return clock.Now().Before(c.until) }
 
 // trace records why a connection failed, which gRPC reports only as a string.
 type trace struct {

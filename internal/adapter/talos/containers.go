@@ -76,8 +76,8 @@ func (s *session) exitedContainer(ctx context.Context, component string) (pod, e
 	return pod, exited, err
 }
 
-// restarts reads the restart count of a pod's container from the names of its logs, because Talos does not report it.
-// Source: Kubernetes, pkg/kubelet/kuberuntime, buildContainerLogsPath.
+// restarts returns the restart count of a pod's container, which Talos does not report. The kubelet names each log file
+// after the count, as in 3.log. Source: Kubernetes, pkg/kubelet/kuberuntime, buildContainerLogsPath.
 func (s *session) restarts(ctx context.Context, pod, container *machineapi.ContainerInfo) (restarts int32, _ error) {
 	directory := path.Join("/var/log/pods", strings.ReplaceAll(pod.GetPodId(), "/", "_")+"_"+pod.GetUid(), container.GetName())
 

@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// SelectedDisks returns the disks of a host in maintenance mode that a config writes to, and the placements that need consent.
+// SelectedDisks returns the disks that a config would write to on a host in maintenance mode, and what needs consent.
 func SelectedDisks(config []byte, node hosts.Node) (hosts.Disks, volumes.Consent) {
 	system, placements := volumes.ForInstall(config, disksOf(node))
 	lines := xslices.Map(placements, volumes.Placement.String)

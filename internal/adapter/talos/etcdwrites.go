@@ -20,6 +20,7 @@ func (n *Nodes) EtcdWrites(ctx context.Context, node Node) etcd.Writes {
 	machined, booted := node.Service("machined")
 
 	switch {
+	// A running etcd has reported its version.
 	case node.EtcdServer != "":
 		return etcd.Written
 	case !booted:

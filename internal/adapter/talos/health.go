@@ -140,7 +140,8 @@ func (n Node) Problems(othersReady bool) (problems, notes []string) {
 
 func (n Node) clockUnsynchronized() bool { return n.TimeSynced != nil && !*n.TimeSynced }
 
-// unmetChecks returns Talos' unmet readiness checks other than services, and a note if no Node is ready.
+// unmetChecks describes Talos' unmet readiness checks. It omits the services check if servicesReported is true. A Node
+// that is not ready is only a note unless othersReady is true, which means that another control-plane Node is ready.
 func (n Node) unmetChecks(othersReady, servicesReported bool) (problems []string, note string) {
 	for _, each := range n.Unmet {
 		if each.Name == servicesCheck && servicesReported {
@@ -195,6 +196,7 @@ func (n Node) Checks() health.Checks {
 	return checks
 }
 
+// check evaluates a required service. The kubelet counts as started only once it has a health check result.
 func (s Service) check() health.Check {
 	check := health.Check{Name: s.ID, Problem: s.Problem(), Run: s.run, GivenUp: s.State == serviceFailed}
 

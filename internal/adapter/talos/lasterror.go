@@ -61,11 +61,14 @@ func (s *session) quoteErrors(ctx context.Context, node *Node) {
 	}
 }
 
-// quote returns the last error of a log without secrets.
+// quote returns the last error of a log as one short line. It masks secrets before and after extracting that error,
+// because the extraction unescapes text.
 func quote(log string, redact func(string) string) string {
 	return prose.ShortenTo(prose.InLine(redact(lastError(redact(log)))), maxQuoted)
 }
 
+// redactor returns a function that masks the secrets of the node's config and all concealed values. It opens an admin
+// session, because only that role may read the config.
 func (s *session) redactor(ctx context.Context) (func(string) string, error) {
 	privileged, err := s.nodes.try(ctx, s.m, s.route, admin)
 	if err != nil {

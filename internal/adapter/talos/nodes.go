@@ -108,7 +108,7 @@ func (n *Nodes) Machines() []string { return slices.Sorted(maps.Keys(n.machines)
 // It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after the others respond.
 func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 	if len(names) == 0 {
-		names = n.controlPlane()
+		names = xslices.Filter(n.Machines(), func(name string) bool { return n.machines[name].ControlPlane })
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, n.cluster.timeout)
@@ -118,10 +118,6 @@ func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 	n.resolveSharedNodes(found)
 
 	return found
-}
-
-func (n *Nodes) controlPlane() []string {
-	return xslices.Filter(n.Machines(), func(name string) bool { return n.machines[name].ControlPlane })
 }
 
 func (n *Nodes) observe(ctx context.Context, name string) Node {

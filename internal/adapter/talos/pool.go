@@ -178,14 +178,12 @@ func (c *Cluster) connect(address string, backends []string, asRole role.Role) (
 		return nil, &nodeError{ErrStopped, "request not sent: the cluster's connections are closed"}
 	}
 
-	if asRole == role.Reader {
-		if cached := c.connections[address]; cached != nil {
-			if cached.reusable(c.clock) && cached.acquire() {
-				return cached, nil
-			}
-
-			cached.drop()
+	if cached := c.connections[address]; cached != nil && asRole == role.Reader {
+		if c.clock.Now().Before(cached.until) && cached.acquire() {
+			return cached, nil
 		}
+
+		cached.drop()
 	}
 
 	cert, err := c.authority.certificate(asRole)

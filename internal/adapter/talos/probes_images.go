@@ -44,7 +44,7 @@ func (n *Nodes) SampleImages(ctx context.Context, machine string) (samples []str
 	return samples, err
 }
 
-// images returns the tagged images of a store, smallest first.
+// images returns the tagged images of Talos' system store if system is set, or else of the pods' store, smallest first.
 //
 //nolint:staticcheck // It is the only list of Talos 1.12.
 func (s *session) images(ctx context.Context, system bool) ([]string, error) {

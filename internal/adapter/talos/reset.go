@@ -57,9 +57,9 @@ func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
 	}
 }
 
-// readInstall adds the state of Talos 1.14's install, which runs beside an ordinary boot: the node has a system disk,
-// and serves its API, before it reboots into the installed image. The installer's own error is left out, because it may
-// quote a registry's response.
+// readInstall sets node.Busy or node.Problem from the state of an unattended install. Talos 1.14 installs during an
+// ordinary boot, so the node has a system disk and serves its API before it reboots into the installed image. The
+// installer's own error is left out, because it may quote a registry's response.
 func (s *session) readInstall(ctx context.Context, node *hosts.Node) {
 	// Earlier versions lack the resource, and reboot after a failure.
 	_ = read(ctx, s, runtimeres.NewUnattendedInstallStatus(), func(r *runtimeres.UnattendedInstallStatus) {
@@ -96,8 +96,7 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 	})
 }
 
-// StopFormerMember shuts down a node with etcd data without a drain, or resets it if erase is set. A container is only
-// stopped in either case.
+// StopFormerMember shuts down a node with etcd data, undrained, or resets it if erase is set. A container only stops.
 func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		switch {

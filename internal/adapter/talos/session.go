@@ -45,8 +45,7 @@ type session struct {
 	failed atomic.Bool
 }
 
-// open returns a session on the first working route to a Machine's node, or the most informative error. The caller must
-// close the session.
+// open returns a session, which the caller must close, on the first working route to a Machine's node.
 func (n *Nodes) open(ctx context.Context, m *Machine, asRole role.Role) (*session, error) {
 	routes, why := n.reach.candidates(m, n.shared)
 	if len(routes) == 0 {
@@ -68,7 +67,7 @@ func (n *Nodes) open(ctx context.Context, m *Machine, asRole role.Role) (*sessio
 	return s, nil
 }
 
-// withUntriedRoutes mentions the untried routes in err if another route could have helped.
+// withUntriedRoutes appends why, a note about routes that were not tried, to err if another route could have helped.
 func withUntriedRoutes(err error, why string) error {
 	fault, ok := errors.AsType[*nodeError](err)
 	if why == "" || !ok || !slices.Contains(routeDependentErrors, fault.class) {
@@ -86,7 +85,7 @@ type attempt struct {
 	err     error
 }
 
-// race tries the routes with staggered starts and returns the first success.
+// race tries the routes with staggered starts, and returns the first success or else the most informative error.
 func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, asRole role.Role) (*session, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

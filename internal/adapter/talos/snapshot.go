@@ -75,6 +75,7 @@ func (n *Nodes) download(ctx context.Context, machine string, as role.Role, open
 	return reader
 }
 
+// receive writes all chunks of a stream to the writer.
 func receive(to io.Writer, stream chunks) (err error) {
 	for err == nil {
 		var chunk *common.Data

@@ -160,8 +160,9 @@ func (s *session) pull(ctx context.Context, image string, store *common.Containe
 	return name, err
 }
 
-// InstallUpgrade is Install of the target version, unless the node shows that this would delete the running image. It
-// then only records the call, and returns ErrAlreadyExists if a reboot may start the target, or else ErrPrecondition.
+// InstallUpgrade calls Install, unless an earlier install is still waiting for a reboot, because a second one would
+// delete the running image. In that case it only stores the record of once. It then returns ErrAlreadyExists if a
+// reboot may start the target version, and otherwise ErrPrecondition.
 func (n *Nodes) InstallUpgrade(ctx context.Context, machine, image, target string, once Once) error {
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		earlier, err := s.readEarlierInstall(ctx)

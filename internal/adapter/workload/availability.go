@@ -58,7 +58,8 @@ func (a Availability) restarted(pod *corev1.Pod) bool {
 // available reports whether a Pod is serving and has not just crashed.
 func (a Availability) available(pod *corev1.Pod) bool { return serving(pod) && !a.restarted(pod) }
 
-// unwanted reports whether a workload is a static pod that StaticPods lacks. Control-plane pods have separate checks.
+// unwanted reports whether a workload is a static pod that is not in the node's config, and so is not checked. That
+// includes the control-plane pods, which have separate checks.
 func (a Availability) unwanted(w nodeops.Workload) bool {
 	return w.Kind == nodeops.KindStaticPod && !slices.Contains(a.StaticPods, w.Namespace+"/"+w.Name)
 }
@@ -164,7 +165,8 @@ func updated(w nodeops.Workload, found controller) bool {
 	return edited || w.Updating
 }
 
-// operatorOutage checks that an operator has replaced an ended Pod. It never sets Blamed: fewer pods may be wanted.
+// operatorOutage returns an outage if a Pod has ended and its operator has fewer available pods than before. It never
+// sets MayBeFromOperation, because the operator may want fewer pods now.
 func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
 	found, err := readController(ctx, a.Client, w)
 	if err != nil || found.available >= w.Available {

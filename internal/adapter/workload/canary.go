@@ -165,6 +165,7 @@ func (r CanaryRun) selector() metav1.ListOptions {
 	return metav1.ListOptions{LabelSelector: controlplanev1.CanaryPodLabel + "=" + r.Name}
 }
 
+// pods returns the run's Pods by role, which is also the name of their container.
 func (r CanaryRun) pods(ctx context.Context) (map[string]*corev1.Pod, error) {
 	list, err := r.Client.CoreV1().Pods(r.Namespace).List(ctx, r.selector())
 	if err != nil {

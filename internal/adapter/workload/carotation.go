@@ -86,7 +86,8 @@ func (a *APIServer) Restart(ctx context.Context, w nodeops.Workload, now time.Ti
 	return a.failed("restart "+w.String(), err)
 }
 
-// StalePods returns the sorted namespaces and names of the running pods that got their Kubernetes CA before a time.
+// StalePods returns the running pods that mount the Kubernetes CA and were created before switched, and so may still
+// use the old CA. The result is a sorted list of NAMESPACE/NAME.
 func StalePods(ctx context.Context, management client.Reader, cluster client.ObjectKey, switched time.Time) ([]string, error) {
 	a, err := NewAPIServer(ctx, management, cluster, "")
 	if err != nil {

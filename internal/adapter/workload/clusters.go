@@ -21,10 +21,9 @@ type Clusters struct {
 	Longhorn *longhornapi.Cache
 }
 
-// GetClusterSource returns a source that keeps receiving events after its controller has stopped, when the queue discards them.
-//
-// The ClusterCache of Cluster API v1.14 sends on an unbuffered channel, ignoring its context. Without a receiver, a
-// connection attempt that ends during shutdown would block, and the manager would fail after its grace period.
+// GetClusterSource wraps the ClusterCache's source so that it keeps receiving events after its controller has stopped.
+// Cluster API v1.14 sends them on an unbuffered channel and ignores its context. Without a receiver, a connection
+// attempt that ends during shutdown would block, and the manager would fail after its grace period.
 func (c Clusters) GetClusterSource(
 	controller string, toRequests func(context.Context, client.Object) []reconcile.Request, options ...clustercache.GetClusterSourceOption,
 ) source.Source {

@@ -66,8 +66,7 @@ func (p Pending) Evicts() bool {
 	return slices.ContainsFunc(p.pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil })
 }
 
-// Pending returns what the drain waits for: the next batch of pods or, once only Ceph's pods are left, the volumes that
-// are still attached.
+// Pending returns what the drain waits for: the next batch of pods or, once only Ceph's are left, attached volumes.
 func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 	pods, err := d.podsToDrain(ctx)
 	if err != nil {

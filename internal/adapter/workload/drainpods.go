@@ -73,8 +73,9 @@ func (d *Drain) namespaceLabels(ctx context.Context) (map[string]labels.Set, err
 func (d *Drain) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment {
 	wanted := d.Rules.treatmentOf(pod, namespace)
 
+	wouldReturn := pod.CreationTimestamp.After(d.Since) // It has started despite the cordon.
 	completed := wanted.behavior == waitCompleted && finished(pod)
-	evictionIsPointless := wanted.behavior == evict && len(claimsOf(pod)) == 0 && (d.OnlyWithVolumes || d.startedAfterCordon(pod))
+	evictionIsPointless := wanted.behavior == evict && len(claimsOf(pod)) == 0 && (d.OnlyWithVolumes || wouldReturn)
 
 	if d.keeps(pod) || completed || evictionIsPointless {
 		return treatment{behavior: skip}
@@ -83,9 +84,7 @@ func (d *Drain) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment {
 	return wanted
 }
 
-// startedAfterCordon reports whether a pod is newer than the cordon, so that it would return after an eviction.
-func (d *Drain) startedAfterCordon(pod *corev1.Pod) bool { return pod.CreationTimestamp.After(d.Since) }
-
+// keeps reports whether the drain's own settings exempt a pod from eviction.
 func (d *Drain) keeps(pod *corev1.Pod) bool {
 	if (d.Keep != "" && pod.UID == d.Keep) || (d.SkipInstanceManagers && isInstanceManager(pod)) {
 		return true

@@ -86,7 +86,8 @@ func parseDrainRule(spec *clusterv1.MachineDrainRuleSpec) (machines selectorPair
 	return machines, rule, nil
 }
 
-// treatmentOf returns how to drain a pod, by its drain label or else the first matching rule. namespace holds labels.
+// treatmentOf returns how to drain a pod: as its drain label specifies, or else as the first matching rule does.
+// namespace holds the labels of the pod's Namespace.
 func (r DrainRules) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment {
 	switch strings.ToLower(pod.Labels[clusterv1.PodDrainLabel]) {
 	case "skip":

@@ -40,8 +40,7 @@ var firstKinds = []string{"Namespace", "CustomResourceDefinition", "ConfigMap", 
 // keptKinds are never pruned, because deleting them deletes data or objects that no manifest has.
 var keptKinds = []string{"Namespace", "CustomResourceDefinition", "PersistentVolume", "PersistentVolumeClaim"}
 
-// ApplyManifests applies objects of Talos' own manifests as Talos' field manager. It deletes nothing, and skips objects
-// that another tool has taken over.
+// ApplyManifests applies Talos' own manifests as its field manager. It deletes nothing, and skips other tools' objects.
 func ApplyManifests(ctx context.Context, c client.Client, objects []map[string]any) error {
 	for _, fields := range objects {
 		object := &unstructured.Unstructured{Object: fields}
@@ -146,7 +145,7 @@ func applyAsTalos(ctx context.Context, c client.Client, object, existing *unstru
 	return c.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.FieldOwner(talosManager), client.ForceOwnership)
 }
 
-// takenOverBy names the tool that manages an object in Talos' place, or returns "".
+// takenOverBy names the tool that manages a live object in place of Talos, or returns "". inManifest is Talos' version.
 func takenOverBy(object, inManifest *unstructured.Unstructured) string {
 	labels := object.GetLabels()
 	annotations := object.GetAnnotations()

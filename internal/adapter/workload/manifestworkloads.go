@@ -66,7 +66,8 @@ func (c controller) rolloutStatus(kind string) (*status.Result, error) {
 // enoughUpdatedPods is how many updated pods must be available before the rest of a long rollout is left to Kubernetes.
 const enoughUpdatedPods = 4
 
-// updateOutage checks the rollout of a workload that the manifests changed. It may lack as many pods as it did before.
+// updateOutage returns an outage if the rollout of a workload that the manifests changed is failing or unfinished. As
+// many pods may be unavailable as before the change (w.Unavailable).
 func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, found controller) (nodeops.Outage, error) {
 	if found.generation == w.Generation && !w.New {
 		return nodeops.Outage{}, nil

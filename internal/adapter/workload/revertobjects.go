@@ -122,14 +122,16 @@ func (w *reverter) remove(ctx context.Context, kinds []string, isNeeded func(con
 	return first
 }
 
-// policyNeeded reports whether the change also created the policy's Namespace, so that it can harm nothing older.
+// policyNeeded reports whether a policy must be kept. That is so if the change also created its Namespace, because the
+// policy then affects nothing that existed before.
 func (w *reverter) policyNeeded(_ context.Context, policy *unstructured.Unstructured) (bool, error) {
 	return slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
 		return other.GetKind() == "Namespace" && other.GetName() == policy.GetNamespace()
 	}), nil
 }
 
-// workloadNeeded reports whether a workload uses or provides volumes, may operate a kept object, or serves a webhook.
+// workloadNeeded reports whether a workload that the change created must be kept: it uses or provides volumes, serves a
+// webhook, or may be the operator of another created object, such as one with finalizers or a CRD.
 func (w *reverter) workloadNeeded(ctx context.Context, object *unstructured.Unstructured) (bool, error) {
 	var workload appsv1.Deployment // A DaemonSet has its template in the same field.
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &workload); err != nil {

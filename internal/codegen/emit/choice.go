@@ -46,8 +46,7 @@ func choiceRule(field string, c *model.Choice) string {
 	return rule + fmt.Sprintf("&&[self.%s].all(n,[self.%s].all(c,%s))", c.By, field, strings.Join(parts, "&&"))
 }
 
-// choiceTags encodes choiceRule as struct tags for the encoder: by:"name", plus the fields and kind for each
-// discriminator value.
+// choiceTags returns the struct tags with which the encoder checks choiceRule, such as by:"name" choices:"A:x,y;B:z".
 func choiceTags(c *model.Choice) string {
 	var choices []string
 

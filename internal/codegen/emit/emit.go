@@ -95,15 +95,13 @@ func imports(scalars []*model.Scalar) []string {
 func goType(f *model.Field) string {
 	name := typeName(f.Type)
 
-	if f.Required || f.Type.Shape == model.List || f.Type.Shape == model.Map || f.Type.Shape == model.Base64 ||
-		(f.Type.Shape == model.ScalarRef && isSlice(f.Type.Scalar)) {
+	sliceScalar := f.Type.Shape == model.ScalarRef && (f.Type.Scalar.Base == model.Bytes || f.Type.Scalar.Base == model.Arguments)
+	if f.Required || f.Type.Shape == model.List || f.Type.Shape == model.Map || f.Type.Shape == model.Base64 || sliceScalar {
 		return name
 	}
 
 	return "*" + name
 }
-
-func isSlice(s *model.Scalar) bool { return s.Base == model.Bytes || s.Base == model.Arguments }
 
 // shapeTypes are the Go types of the shapes that refer to no other type.
 var shapeTypes = map[model.Shape]string{

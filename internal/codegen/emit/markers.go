@@ -88,11 +88,11 @@ func sourceMarkers(s *model.Struct) []string {
 }
 
 func scalarMarkers(s *model.Scalar) []string {
-	var out []string
-
 	if len(s.Enum) > 0 {
 		return []string{validation + "Enum=" + enum(s.Enum)}
 	}
+
+	var out []string
 
 	switch s.Base {
 	case model.String, model.Bytes:
@@ -137,6 +137,7 @@ func ruleNamed(documents []*model.Document) string {
 	return "[self.kind].all(k," + namedOf(documents) + ")"
 }
 
+// namedOf returns a CEL binary search over the documents, which are sorted by kind, for the field of kind k.
 func namedOf(documents []*model.Document) string {
 	if len(documents) == 1 {
 		return "has(self." + documents[0].JSON + ")"

@@ -16,8 +16,7 @@ import (
 // needs a row, and every row must match a change.
 type FormChange struct {
 	From, To string
-	// Items is the first minor that accepts list items under the field. It is zero if the change needs no entry in
-	// FirstFields.
+	// Items is the first minor that accepts list items under the field, or zero if FirstFields needs no entry.
 	Items int
 	// Reason explains the consequences of the change.
 	Reason string
@@ -38,8 +37,7 @@ type Table struct {
 
 // Compare builds the table from consecutive minor releases, oldest first.
 //
-// It returns an error if a release removed a kind or field, a format changed without a FormChange, or a FormChange is
-// unused.
+// It fails if a release removed a kind or field, a format changed without a FormChange, or a FormChange is unused.
 func Compare(releases []*Release, changes []FormChange) (*Table, error) {
 	if len(releases) == 0 {
 		return nil, errors.New("no release to compare")

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package history determines the first Talos version of each document kind, field and value by comparing several minor
-// versions of machinery.
+// Package history finds the first Talos version of each kind, field and value by comparing machinery's minor versions.
 //
 // A build contains only one version, so the others are parsed without compiling them or fetching their dependencies.
 // Types from other modules are treated as leaves.

@@ -135,7 +135,7 @@ func (w *walker) named(p place, pkg *pkg, name string) error {
 
 	p.field.Type = pkg.path + "." + name
 
-	if unmarshalers := unmarshalMethods(pkg.methods[name]); len(unmarshalers) > 0 {
+	if unmarshalers := xslices.Filter(readers, func(method string) bool { return pkg.methods[name][method] }); len(unmarshalers) > 0 {
 		p.field.Values = pkg.values[name]
 		w.leaf(p, p.field.Type, unmarshalers)
 
@@ -241,10 +241,6 @@ func (w *walker) add(p place, form string) {
 
 // readers are the methods that customize decoding.
 var readers = []string{"UnmarshalJSON", "UnmarshalText", "UnmarshalYAML"}
-
-func unmarshalMethods(methods map[string]bool) []string {
-	return xslices.Filter(readers, func(name string) bool { return methods[name] })
-}
 
 // embeds reports whether a struct embeds something that is not inlined.
 func embeds(st *ast.StructType) bool {

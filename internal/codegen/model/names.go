@@ -50,8 +50,7 @@ func memberName(kind string) string {
 	return strings.ToLower(string(runes[:end])) + string(runes[end:])
 }
 
-// words splits a name before an uppercase letter that follows a lowercase letter or digit, and at characters invalid in
-// Go identifiers.
+// words splits a camel-case name into its words. Any character that is not a letter or digit also separates them.
 func words(name string) []string {
 	return strings.FieldsFunc(wordStart.ReplaceAllString(name, "$1 $2"), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 }

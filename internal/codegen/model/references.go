@@ -109,7 +109,7 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 		switch {
 		case f.Type.Shape == Text:
 			out.Type = from
-		case isTexts(f.Type):
+		case (f.Type.Shape == List || f.Type.Shape == Map) && f.Type.Elem.Shape == Text:
 			out.Type = Type{Shape: Map, Elem: &from}
 			out.MaxItems = cmp.Or(b.rows.tables.Bounds.MaxSources, b.rows.tables.Bounds.MaxProperties)
 			out.Note = "Adds to " + f.JSON + ", by name."
@@ -139,10 +139,6 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 	out.Name = goName(out.JSON)
 
 	return out
-}
-
-func isTexts(t Type) bool {
-	return (t.Shape == List || t.Shape == Map) && t.Elem.Shape == Text
 }
 
 func isBytes(t types.Type) bool {

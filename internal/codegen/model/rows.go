@@ -152,6 +152,7 @@ func (x *rowIndex) has(table, name string) bool {
 	return x.rows[table+name] != nil
 }
 
+// identity reports whether a field, or its type, only identifies the document, and so is not mirrored.
 func (x *rowIndex) identity(t types.Type, field string) bool {
 	named, isNamed := types.Unalias(t).(*types.Named)
 

@@ -100,8 +100,7 @@ type ScalarRow struct {
 	Enum, Refused []string
 	// Pattern is a regular expression for the strings.
 	Pattern string
-	// Rule is a CEL rule for sensitive values, which a pattern error would reveal. It requires Message, which is reported
-	// instead.
+	// Rule is a CEL rule for sensitive values, which a pattern error would reveal. It reports the required Message.
 	Rule, Message string
 	// MinLength and MaxLength bound strings. Zero means no minimum and the default maximum.
 	MinLength, MaxLength int

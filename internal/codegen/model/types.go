@@ -20,11 +20,9 @@ func (b *builder) typeOf(t types.Type, key, at string) (Type, bool) {
 		return typ, true
 	}
 
-	if named, ok := t.(*types.Named); ok {
-		return b.namedType(named, key, at)
-	}
-
 	switch t := t.(type) {
+	case *types.Named:
+		return b.namedType(t, key, at)
 	case *types.Basic:
 		if shape, ok := basicShapes[t.Kind()]; ok {
 			return Type{Shape: shape}, true
@@ -97,8 +95,9 @@ func (b *builder) namedType(named *types.Named, key, at string) (Type, bool) {
 	return Type{}, false
 }
 
+// scalar returns the Scalar for a named type, and fails if its row does not list all values of the type's enum.
 func (b *builder) scalar(named *types.Named, row ScalarRow, at string) *Scalar {
-	// An upgrade of machinery may have added a value to an enum.
+	// An upgrade of machinery may have added a value.
 	values := len(constants(named))
 	if listed := len(row.Enum) + len(row.Refused); len(row.Enum) > 0 && values > 0 && values != listed {
 		b.fail("%s: %s%s: the row lists %d values, machinery has %d", at, inScalars, row.Go, listed, values)

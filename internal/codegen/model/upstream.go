@@ -12,13 +12,11 @@ import (
 	"github.com/siderolabs/gen/xslices"
 )
 
-// UpstreamPackage is a third-party package whose types replace free-form fields in machinery. Field names come from
-// json tags.
+// UpstreamPackage is a third-party package whose types, read by their json tags, replace machinery's free-form fields.
 type UpstreamPackage struct {
 	// Path is the import path.
 	Path string
-	// As is the prefix of the mirrored Go names, and names the output file. It is not added to names that already start
-	// with it.
+	// As names the output file, and is the prefix of each mirrored Go name that does not already start with it.
 	As string
 }
 

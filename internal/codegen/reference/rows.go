@@ -29,6 +29,7 @@ type rowBuilder struct {
 }
 
 // fields adds a row for each field of a struct. path is the displayed path, and pointer the key in the history table.
+// withItem is true inside a value that merges as a whole, such as a list item.
 func (r *rowBuilder) fields(s *model.Struct, path, pointer string, withItem bool) {
 	for _, f := range s.Fields {
 		r.field(f, strings.TrimPrefix(path+"."+f.JSON, "."), pointer+"/"+f.JSON, withItem)
@@ -94,19 +95,16 @@ func (r *rowBuilder) text(f *model.Field, pointer string) string {
 	}
 
 	// The first version has a separate column.
-	sentences := []string{sinceSentence.ReplaceAllString(f.Note, "")}
-	sentences = slices.DeleteFunc(sentences, func(sentence string) bool { return sentence == "" })
+	text := sinceSentence.ReplaceAllString(f.Note, "")
 
 	values := r.in.Since.FirstValues[r.kind][pointer]
 	for _, value := range slices.Sorted(maps.Keys(values)) {
-		if offered := offeredValues(f); offered != nil && !slices.Contains(offered, value) {
-			continue
+		if offered := offeredValues(f); offered == nil || slices.Contains(offered, value) {
+			text += fmt.Sprintf(" `%s` since Talos %s.", value, minor(values[value]))
 		}
-
-		sentences = append(sentences, fmt.Sprintf("`%s` since Talos %s.", value, minor(values[value])))
 	}
 
-	return strings.Join(sentences, " ")
+	return strings.TrimPrefix(text, " ")
 }
 
 // offeredValues returns a field's enum values, or nil if it is not an enum.

@@ -2,15 +2,7 @@
 
 package tables
 
-import (
-	"slices"
-
-	"github.com/maesh-dev/ichor/internal/codegen/model"
-)
-
-func offered() []model.OfferedKind {
-	return slices.Concat(networkKinds(), storageKinds(), kubernetesKinds(), machineKinds())
-}
+import "github.com/maesh-dev/ichor/internal/codegen/model"
 
 func networkKinds() []model.OfferedKind {
 	return []model.OfferedKind{

@@ -8,8 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// references are the fields whose values come from Secrets and ConfigMaps of the patch's namespace, so that patches can
-// be kept in Git.
+// references lists the fields whose values come from Secrets and ConfigMaps, so that patches can be kept in Git.
 func references() []model.ReferenceRow {
 	return slices.Concat(credentials(), contents(), pods(), admissionPlugins(), upstreamReferences())
 }

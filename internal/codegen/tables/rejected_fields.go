@@ -13,8 +13,7 @@ func refusals() []model.Refusal {
 	return slices.Concat(clusterSecrets(), identityFields(), upstreamRefusals())
 }
 
-// clusterSecrets lists the fields owned by the secrets bundle. Setting one could take over the cluster or disconnect
-// the machine.
+// clusterSecrets lists the secrets bundle's fields. Setting one could take over the cluster or disconnect the machine.
 func clusterSecrets() []model.Refusal {
 	const (
 		secret = ": cluster secret; it comes from the secrets bundle"

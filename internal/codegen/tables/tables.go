@@ -25,7 +25,7 @@ func Machinery(dir string) load.Source {
 func Talos() model.Tables {
 	return model.Tables{
 		Prefix:     machinery,
-		Offered:    offered(),
+		Offered:    slices.Concat(networkKinds(), storageKinds(), kubernetesKinds(), machineKinds()),
 		Denied:     denied(),
 		Identity:   identity(),
 		Scalars:    slices.Concat(scalars(), upstreamScalars()),

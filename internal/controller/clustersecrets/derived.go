@@ -81,7 +81,8 @@ func (k *Keeper) derived(ctx context.Context, read reader, cluster *clusterv1.Cl
 	return found, nil
 }
 
-// checkMatchesBundle verifies an existing Secret against the bundle. It leaves a user-managed talosconfig to renew.
+// checkMatchesBundle returns a *FaultError if a derived Secret conflicts with the bundle. A user-managed talosconfig
+// passes, because Keeper.renew reports its problems.
 func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.Bundle, bundleSecret, secret *corev1.Secret) error {
 	if err := rejectBootstrapData(secret); err != nil {
 		return err

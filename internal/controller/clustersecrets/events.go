@@ -37,11 +37,6 @@ func (k *Keeper) recordBundleCreated(cluster *clusterv1.Cluster, secret *corev1.
 		"Created Secret %s with the cluster's Talos secrets: %s", secret.Name, origin)
 }
 
-func (k *Keeper) recordRenewed(cluster *clusterv1.Cluster, secret *corev1.Secret, reason string) {
-	k.recorder.Eventf(cluster, secret, corev1.EventTypeNormal, EventTalosconfigRenewed, actionRenew,
-		"Renewed the client certificate in Secret %s: %s", secret.Name, reason)
-}
-
 // RecordFault emits a warning event for the error.
 func (k *Keeper) RecordFault(cluster *clusterv1.Cluster, fault *FaultError) {
 	// An event has a note of at most 1024 bytes.

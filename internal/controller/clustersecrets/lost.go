@@ -51,8 +51,7 @@ func (k *Keeper) checkNotLost(ctx context.Context, cluster *clusterv1.Cluster) e
 	return lostIfUsed(ctx, cluster, k.bundleUser)
 }
 
-// checkNotLostLive adds a live check to checkNotLost, for use right before creating a bundle. The latest data Secret
-// may not be cached yet.
+// checkNotLostLive is checkNotLost right before a bundle is created. It also finds data Secrets that are not cached.
 func (k *Keeper) checkNotLostLive(ctx context.Context, cluster *clusterv1.Cluster) error {
 	if err := k.checkNotLost(ctx, cluster); err != nil {
 		return err
@@ -76,8 +75,8 @@ func Initialized(cluster *clusterv1.Cluster) bool {
 	return ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// ignoreLostIfCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying
-// regenerates nothing. The source Secret is required only while the copy is missing.
+// ignoreLostIfCopyable returns nil in place of lostErr, the error for a lost bundle, if the TalosClusterConfig names a
+// bundle to copy, because copying regenerates nothing. read reads that source Secret, and readOther the talosconfig.
 func (k *Keeper) ignoreLostIfCopyable(ctx context.Context, read, readOther reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, lostErr error) error {
 	ref := userBundleName(config)
 	if ReasonOf(lostErr) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
@@ -130,7 +129,7 @@ func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster)
 	return k.Create(ctx, cluster, config, version.Newest())
 }
 
-// ExplainLost is RejectLost, and also names the Secret that a running cluster's TalosClusterConfig refers to.
+// ExplainLost is RejectLost, but its error also names the Secret in spec.secretsRef as a way to provide the bundle.
 func (k *Keeper) ExplainLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	fault := k.RejectLost(ctx, cluster)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {

@@ -22,7 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label for the cache.
+// belongs reports whether the Cluster owns the Secret, as moves and deletion need, and it has the cluster-name label.
 func belongs(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	return secret.Labels[clusterv1.ClusterNameLabel] == cluster.Name && secrets.OwnedBy(secret, cluster)
 }
@@ -129,7 +129,7 @@ func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster
 	return leftover(all[at], cluster)
 }
 
-// RejectLeftover applies rejectLeftovers to a Secret returned by Find, which may be uncached.
+// RejectLeftover returns a *FaultError if the Secret is of an earlier Cluster of this name, and no machine uses it.
 func (k *Keeper) RejectLeftover(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) error {
 	return k.rejectLeftovers(ctx, cluster, []*corev1.Secret{secret})
 }

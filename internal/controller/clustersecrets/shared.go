@@ -17,7 +17,7 @@ import (
 
 // rejectSharedBundle rejects a bundle that another Cluster in the namespace uses. Clusters with the same secrets share
 // administrators, and their nodes discover each other. It compares Talos cluster IDs, which are unique per generated
-// bundle. No watch reports the other Cluster's deletion.
+// bundle. The error asks for a retry, because no watch reports the other Cluster's deletion.
 //
 // readUncached is used only for bundles that the cache lacks. Cached ones can number hundreds, and keep their IDs.
 // Two processes copying the same bundle at once would miss each other; leader election prevents that.

@@ -60,7 +60,7 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 	return k.renew(ctx, cluster, bundle, rotation, talosconfig)
 }
 
-// renew reissues the talosconfig if needed and updates its endpoints.
+// renew reissues the talosconfig if needed and updates its endpoints. It returns when the next renewal is due.
 func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation, secret *corev1.Secret,
 ) (time.Time, error) {
 	now := k.clock.Now()
@@ -97,7 +97,8 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 	}
 
 	if review.Renew {
-		k.recordRenewed(cluster, wanted, review.Reason)
+		k.recorder.Eventf(cluster, wanted, corev1.EventTypeNormal, EventTalosconfigRenewed, actionRenew,
+			"Renewed the client certificate in Secret %s: %s", wanted.Name, review.Reason)
 		ctrl.LoggerFrom(ctx).Info("Renewed the Talos API client certificate", "Secret", klog.KObj(wanted), "because", review.Reason)
 	}
 

@@ -28,8 +28,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// bundleUser deterministically names an object that uses the cluster's secrets, or returns "". That is a Machine or
-// MachinePool with bootstrap data or a Node, or a TalosConfig whose data Secret Cluster API has not picked up yet.
+// bundleUser returns the kind and name of an object that uses the cluster's secrets, always the same one, or "". That
+// is a Machine or MachinePool with bootstrap data or a Node, or else a TalosConfig whose data Secret exists.
 func (k *Keeper) bundleUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	namespace := client.InNamespace(cluster.Namespace)
 	machines := &clusterv1.MachineList{}
@@ -145,13 +145,13 @@ func firstUser(cluster string, machines []clusterv1.Machine, pools []clusterv1.M
 	var users []string
 
 	for i := range machines {
-		if machine := &machines[i]; machine.Spec.ClusterName == cluster && machineUsesSecrets(machine) {
+		if machine := &machines[i]; machine.Spec.ClusterName == cluster && usesSecrets(machine) {
 			users = append(users, "Machine "+machine.Name)
 		}
 	}
 
 	for i := range pools {
-		if pool := &pools[i]; pool.Spec.ClusterName == cluster && poolUsesSecrets(pool) {
+		if pool := &pools[i]; pool.Spec.ClusterName == cluster && usesSecrets(pool) {
 			users = append(users, "MachinePool "+pool.Name)
 		}
 	}
@@ -161,14 +161,6 @@ func firstUser(cluster string, machines []clusterv1.Machine, pools []clusterv1.M
 	}
 
 	return slices.Min(users)
-}
-
-func machineUsesSecrets(machine *clusterv1.Machine) bool {
-	return machine.Spec.Bootstrap.DataSecretName != nil || machine.Status.NodeRef.IsDefined()
-}
-
-func poolUsesSecrets(pool *clusterv1.MachinePool) bool {
-	return pool.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(pool.Status.NodeRefs) > 0
 }
 
 // ClusterOfBundleUser returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, or else "".
@@ -203,9 +195,9 @@ func BundleUserChanged() predicate.Predicate {
 func usesSecrets(object client.Object) bool {
 	switch object := object.(type) {
 	case *clusterv1.Machine:
-		return machineUsesSecrets(object)
+		return object.Spec.Bootstrap.DataSecretName != nil || object.Status.NodeRef.IsDefined()
 	case *clusterv1.MachinePool:
-		return poolUsesSecrets(object)
+		return object.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(object.Status.NodeRefs) > 0
 	}
 
 	return ClusterOfBundleUser(object) != ""

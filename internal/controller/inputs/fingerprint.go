@@ -18,8 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// Fingerprint is a hash of the cached state of all inputs to a machine config. Equal fingerprints render to the same
-// bytes or the same error.
+// Fingerprint hashes the cached state of all inputs of a machine config. Equal ones render to the same bytes or error.
 type Fingerprint [sha256.Size]byte
 
 // Version identifies one state of an API object.

@@ -32,8 +32,7 @@ func (r *Reader) RenderNew(ctx context.Context, seen Observed, in machineconfig.
 }
 
 // RenderNew renders the config that a new machine boots from. After a validation error, it renders again with the
-// inputs that other nodes already run, which must keep working. Only then does it call members, which reads every
-// Machine.
+// inputs that other nodes already run, which must keep working. Only then does it call the costly members.
 func (o Observed) RenderNew(in machineconfig.Input, members func() ([]Member, error)) (machineconfig.Config, error) {
 	in.FirstInstall = true
 

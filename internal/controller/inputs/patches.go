@@ -53,14 +53,9 @@ func (c *patchCache) all(namespace string, list *bootstrapv1.TalosConfigPatchLis
 	}
 
 	if changed {
-		c.store(namespace, patches)
+		byName := xslices.ToMap(patches, func(patch *machineconfig.Patch) (string, *machineconfig.Patch) { return patch.Object().Name, patch })
+		c.byNamespace.Add(namespace, byName)
 	}
 
 	return patches
-}
-
-func (c *patchCache) store(namespace string, patches []*machineconfig.Patch) {
-	byName := xslices.ToMap(patches, func(patch *machineconfig.Patch) (string, *machineconfig.Patch) { return patch.Object().Name, patch })
-
-	c.byNamespace.Add(namespace, byName)
 }

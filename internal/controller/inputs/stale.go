@@ -128,7 +128,7 @@ func newStalenessChecks() *stalenessChecks {
 	return &stalenessChecks{byNamespace: lru.New[string, *stalenessCheck](maxStalenessChecks)}
 }
 
-// after returns the result of a check that started after this call, reusing another caller's if possible.
+// after returns the result of a call of find that began after this call did. Concurrent callers share one such call.
 func (l *stalenessChecks) after(namespace string, find func() (string, error)) (string, error) {
 	called := l.begun.Load()
 	last := l.byNamespace.GetOrAdd(namespace, &stalenessCheck{})

@@ -21,8 +21,7 @@ type Slimmer struct{ *intern.Shared }
 // NewSlimmer returns an empty Slimmer.
 func NewSlimmer() Slimmer { return Slimmer{intern.NewShared()} }
 
-// strippedValue replaces uncached values. It is non-empty, so that empty values stay recognizable, even after a second
-// transform.
+// strippedValue replaces uncached values. It is not empty, so that even a second transform can tell empty values apart.
 var strippedValue = []byte{'-'}
 
 // strippedData are the values of most data Secrets.

@@ -11,9 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// UnlessExpired calls write, which lets a disruption begin, only while the safety check that permits it is recent.
-// checked is the time of that check's oldest read. It returns expiry.ErrExpired, or cancels write, once that is too
-// old.
+// UnlessExpired calls write, which starts a disruption, unless the safety check made at checked is too old. It then
+// returns expiry.ErrExpired. It also cancels a write that is still running when the check expires.
 func UnlessExpired(ctx context.Context, c clock.PassiveClock, checked time.Time, write func(context.Context) error) error {
 	now := c.Now()
 	if err := expiry.Check(checked, now); err != nil {

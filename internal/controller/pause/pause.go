@@ -65,10 +65,7 @@ func SetCondition(object conditions.Setter, paused bool, message string) {
 //
 // whilePaused updates the rest of the status, such as observedGeneration, so that kstatus does not wait out the pause.
 func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object Object, whilePaused func()) (stop bool, version string, err error) {
-	before, ok := object.DeepCopyObject().(Object)
-	if !ok {
-		return true, "", fmt.Errorf("%T is not an object", object)
-	}
+	before := object.DeepCopyObject().(Object)
 
 	paused := Set(object, cluster)
 	if paused {

@@ -71,7 +71,7 @@ func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *cl
 	machine.Namespace = cluster.Namespace
 	machine.Spec.ClusterName = cluster.Name
 	machine.Status.NodeRef.Name = nodeName
-	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}} // See unreadable.
+	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}} // This marks the node as having had data.
 
 	return Obstacle(ctx, cached, live, cluster, machine, nodeName)
 }
@@ -168,8 +168,8 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	return ""
 }
 
-// unreadable returns the obstacle to a reset if the storage state cannot be read. It blocks only after a sign that the
-// cluster has data, so that the broken node of an unreachable cluster stays replaceable.
+// unreadable returns why the host must not be reset while the storage state cannot be read. It returns "" if nothing
+// indicates that the cluster has data, so that the broken node of an unreachable cluster stays replaceable.
 func (r *reset) unreadable(state *longhorn.State) string {
 	reason, _ := state.Unavailable()
 	hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)

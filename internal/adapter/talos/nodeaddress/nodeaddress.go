@@ -63,7 +63,9 @@ func (s Selector) Select(machine string, addresses []clusterv1.MachineAddress, s
 	case len(addresses) == 0:
 		return nil, "it has no address yet (its infrastructure machine reports none in status.addresses; some platforms need a guest agent for that)"
 	case len(refused) == 0:
-		return nil, fmt.Sprintf("it has no address of the types %s; see spec.talosAPI.addressTypes of the TalosClusterConfig", joined(types))
+		names := xslices.Map(types, func(kind clusterv1.MachineAddressType) string { return string(kind) })
+
+		return nil, fmt.Sprintf("it has no address of the types %s; see spec.talosAPI.addressTypes of the TalosClusterConfig", strings.Join(names, ", "))
 	default:
 		slices.Sort(refused)
 
@@ -151,10 +153,6 @@ func HostOf(endpoint string) string {
 	}
 
 	return Canonical(host)
-}
-
-func joined(types []clusterv1.MachineAddressType) string {
-	return strings.Join(xslices.Map(types, func(kind clusterv1.MachineAddressType) string { return string(kind) }), ", ")
 }
 
 // Preferred returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane
