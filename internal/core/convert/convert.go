@@ -167,7 +167,8 @@ type converter struct {
 	values int
 }
 
-// parse reads each non-empty document. The documents of one machine config replace all MachineConfig resources.
+// parse reads each non-empty document. In the output of talosctl get machineconfig, it replaces the MachineConfig
+// resources with the documents of the one machine config that they hold.
 func (c *converter) parse(documents []Document) []*source {
 	var (
 		before, after []*source

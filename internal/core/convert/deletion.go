@@ -39,7 +39,7 @@ func (r removal) deletion() (bootstrapv1.PatchDeletion, error) {
 	return deletion, err
 }
 
-// setAgain returns the pointer at which s sets the deleted value, if it does.
+// setAgain returns the pointer at which s sets the value that r deletes, or false if it does not.
 func (r removal) setAgain(s *source) (string, bool) {
 	node := yamlsyntax.Find(s.root, r.pointer())
 

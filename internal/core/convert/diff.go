@@ -113,8 +113,8 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 	return needed
 }
 
-// remove records the deletion of a base value that the config lacks. It never deletes secrets, or the image of an
-// enabled component, which follows the Machine's version. A map that has those is deleted field by field.
+// remove records the deletion of a base value that the config's map at lacks. It never deletes secrets, or the image of
+// an enabled component, which follows the Machine's version. A map that has those is deleted field by field.
 func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	enabled := scalarField(at, "disabled") != "true" && scalarField(at, "enabled") != "false"
 
@@ -145,7 +145,8 @@ func (d *differ) equalsAbsent(value *yaml.Node, tokens []string) bool {
 	return value.Kind != yaml.ScalarNode && len(value.Content) == 0 && !merge.IsFreeForm(d.document, parent)
 }
 
-// items reduces a list that patches append to: it deletes base items that want does not start with, and keeps the rest.
+// items reduces a list that patches append to. It drops from want the base items that want starts with, and records a
+// deletion for each other base item: by value, or by index if its value cannot identify it.
 func (d *differ) items(base, want *yaml.Node, tokens []string) {
 	kept := 0
 

@@ -103,7 +103,7 @@ func SampleCluster() *clusterv1.Cluster {
 const SampleKubernetes = "v1.34.98"
 
 // translateJSONPatches replaces the sources up to the last JSON patch with their effect on the base config. An
-// operation means nothing by itself: add and replace also drop the other fields of a map.
+// operation cannot be translated alone, because add and replace also drop the other fields of a map.
 func (c *converter) translateJSONPatches(sources []*source) []*source {
 	end := 0
 

@@ -75,8 +75,7 @@ func describeForeignObject(root *yaml.Node, kind, apiVersion string) string {
 	}
 }
 
-// isManifest reports whether a document is a Kubernetes object: it has metadata, and is no Talos kind. Talos'
-// RAIDArrayConfig has that field too.
+// isManifest reports whether a document is a Kubernetes object. Metadata alone is no proof: RAIDArrayConfig has it.
 func isManifest(root *yaml.Node, kind string) bool {
 	return kind != "" && has(root, "metadata") && !slices.Contains(version.Kinds(), kind)
 }
@@ -153,7 +152,7 @@ func describeEncrypted(root *yaml.Node) string {
 //
 //nolint:gocyclo // One case for each mistake.
 func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
-	if detail.Pointer == "" && detail.ID.Kind != "" && slices.ContainsFunc([]string{"machine", "cluster"}, func(key string) bool { return has(root, key) }) {
+	if detail.Pointer == "" && detail.ID.Kind != "" && (has(root, "machine") || has(root, "cluster")) {
 		return "; machine: and cluster: are the legacy document, so remove apiVersion and kind"
 	}
 
@@ -210,8 +209,7 @@ func wrapsDocuments(node *yaml.Node) bool {
 	})
 }
 
-// fieldHint suggests where an unknown field belongs: at the replacement for a legacy field of that name, or one level
-// deeper.
+// fieldHint suggests where an unknown field belongs: where its legacy namesake has moved to, or one level deeper.
 func fieldHint(id merge.ID, tokens []string) string {
 	if write := rules.MovedField(id.Kind, tokens); write != "" {
 		return "; in this config format it is " + write

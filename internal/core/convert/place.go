@@ -40,8 +40,7 @@ func (r *Result) Find(path string) (Place, bool) {
 	}
 }
 
-// plainPointer converts a patch field path to a pointer in the Talos document. A reference maps to the field that it
-// populates.
+// plainPointer converts a patch field's path to a pointer in the Talos document. A reference maps to the field it sets.
 func plainPointer(tokens []string) string {
 	var b strings.Builder
 
@@ -94,8 +93,7 @@ func (r *Result) Fields() iter.Seq2[string, Place] {
 	}
 }
 
-// OldForms returns, in input order, the legacy settings for which the contract has dedicated documents. They are not
-// errors, because Talos accepts both forms.
+// OldForms returns notes, in input order, on the valid legacy settings for which the contract has dedicated documents.
 func (r *Result) OldForms(contract version.Contract) []Fault {
 	var old []Fault
 

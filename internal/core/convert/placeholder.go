@@ -55,7 +55,7 @@ func isPlaceholder(pointer string, node *yaml.Node) bool {
 	}
 }
 
-// secretValues returns the values of a document that come from the secrets bundle, by pointer.
+// secretValues returns, by pointer, the values of a document that come from the secrets bundle.
 func (s *source) secretValues() map[string]*yaml.Node {
 	values := map[string]*yaml.Node{}
 	for _, pointer := range pointersIn(s.root) {

@@ -20,8 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// refer moves a field's value to the Secret and sets the matching reference, if needed. It returns false if the value
-// stays inline.
+// refer moves a field's value to the Secret or ConfigMap and sets its reference in out, or returns false to keep it.
 func (w *walker) refer(out map[string]any, reference, plain reflect.StructField, node *yaml.Node, pointer string) bool {
 	name, _, _ := strings.Cut(reference.Tag.Get("json"), ",")
 	refused := machineconfigv1alpha1.Refusal(plain) != ""
@@ -43,7 +42,7 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 		}
 
 		out[name] = items
-	case !refused && w.plain[pointer] == nil && !w.named[pointer] && !w.isLarge(node):
+	case !refused && w.plain[pointer] == nil && !w.named[pointer] && !w.isLarge(node): // A small non-secret value.
 		return false
 	default:
 		if moved, ok := w.move(node, reference, pointer); ok {
@@ -83,7 +82,7 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 	return true
 }
 
-// referEntries moves the secrets out of a map, or out of a list of NAME=value. The rest stays.
+// referEntries moves the secrets out of a map, or out of a list of NAME=value. It returns false if there are none.
 func (w *walker) referEntries(out map[string]any, name string, plain reflect.StructField, node *yaml.Node, pointer string) bool {
 	moved := map[string]any{}
 	rest := *node

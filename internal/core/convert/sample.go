@@ -39,10 +39,8 @@ const firstNumber = 3301
 // Sample returns a value of a field's type that Talos can decode in place of text, which is a variable. It returns nil
 // if the field needs or has no such value. Different serials give different samples, except for booleans.
 func Sample(kind string, tokens []string, text string, serial int) any {
-	return sampleOf(typeAt(documentType(kind), tokens), text, serial)
-}
+	t := typeAt(documentType(kind), tokens)
 
-func sampleOf(t reflect.Type, text string, serial int) any {
 	switch zero := reflect.Zero(t); {
 	case sampleFormats[t] != "":
 		return fmt.Sprintf(sampleFormats[t], serial)

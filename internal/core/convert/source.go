@@ -363,13 +363,11 @@ func documentID(root *yaml.Node) merge.ID {
 	}
 
 	kind := scalarField(root, "kind")
-	name := scalarField(root, "name")
-	apiVersion := scalarField(root, "apiVersion")
-	if kind == "" && apiVersion == "" && slices.ContainsFunc(legacyKeys, func(key string) bool { return has(root, key) }) {
+	if kind == "" && scalarField(root, "apiVersion") == "" && slices.ContainsFunc(legacyKeys, func(key string) bool { return has(root, key) }) {
 		return merge.ID{Kind: merge.LegacyKind}
 	}
 
-	return merge.ID{Kind: kind, Name: name}
+	return merge.ID{Kind: kind, Name: scalarField(root, "name")}
 }
 
 var legacyKeys = []string{"machine", "cluster", "debug", "persist", "version"}

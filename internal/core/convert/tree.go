@@ -168,9 +168,9 @@ func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
 
 		return nil
 	case yaml.MappingNode:
-		for i := 0; i+1 < len(copied.Content); i += 2 {
-			if !has(out, copied.Content[i].Value) {
-				out.Content = append(out.Content, copied.Content[i], copied.Content[i+1])
+		for pair := range slices.Chunk(copied.Content, 2) {
+			if !has(out, pair[0].Value) {
+				out.Content = append(out.Content, pair...)
 			}
 		}
 

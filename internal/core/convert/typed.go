@@ -47,8 +47,7 @@ func newWalker(s *source, secret *valueStore) *walker {
 	return w
 }
 
-// toAPIDocument converts a decoded Talos document to its API type. It sets exactly the fields present in the file,
-// including explicit zeros.
+// toAPIDocument converts a decoded Talos document to its API type, with exactly the file's fields, even explicit zeros.
 func (s *source) toAPIDocument(secret *valueStore) (machineconfigv1alpha1.Document, bool) {
 	var converted machineconfigv1alpha1.Document
 
@@ -115,8 +114,7 @@ type walker struct {
 	// suspects holds the possible credentials of a running config that have not been moved yet, by pointer.
 	suspects map[string]bool
 
-	// canonical holds the values as Talos encodes them, by pointer. Talos reads some enums case-insensitively, but the API
-	// server does not.
+	// canonical holds the values as Talos encodes them, by pointer. Only Talos reads some enums in any letter case.
 	canonical map[string]string
 
 	// reordered holds the lists with entries moved to the Secret, and credentials the moved fields.
@@ -190,9 +188,8 @@ var sizeTypes = []reflect.Type{
 
 var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 
-// customValue returns the JSON value for a type with a custom unmarshaler. The slice type is a command-line argument,
-// which takes a list or a string. The struct types are numbers and quantities, which take an integer or a string.
-// Any other scalar becomes a string, and null becomes the empty string.
+// customValue returns the JSON value for a type with a custom unmarshaler: a command-line argument (a slice type),
+// which takes a list or a string, or a number or quantity (a struct type), which takes an integer or a string.
 func (w *walker) customValue(node *yaml.Node, t reflect.Type, pointer string) any {
 	switch {
 	case node.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
@@ -350,15 +347,12 @@ func freeForm(node *yaml.Node) any {
 
 // verifyRoundTrip verifies that the converted document and the input decode to the same Talos values.
 func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
-	const unrepresentable = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
-
 	sampled := values.Fill(converted, func(field values.Field) string { return cmp.Or(w.s.samples[field.Pointer], field.Text) })
 
 	data, err := talosJSON(sampled, w.secret)
 	if unusable, ok := errors.AsType[*machineconfigv1alpha1.ReferenceError](err); ok {
 		for _, each := range unusable.Faults {
-			pointer := plainPointer(yamlsyntax.PathTokens(each.Reference.Path))
-			w.s.addErrorAt(pointer, explainReference(each))
+			w.s.addErrorAt(plainPointer(yamlsyntax.PathTokens(each.Reference.Path)), explainReference(each))
 		}
 
 		return
@@ -385,7 +379,7 @@ func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 			continue
 		}
 
-		message := unrepresentable
+		message := "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
 		if node := yamlsyntax.Find(w.s.root, pointer); node != nil && yamlsyntax.IsNull(node) {
 			message = "is null, which a TalosConfigPatch cannot keep: remove it, or to remove what other patches set, write {$patch: delete} instead"
 		}

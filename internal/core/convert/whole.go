@@ -20,6 +20,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
@@ -101,7 +102,7 @@ func (c *converter) reduceFile(legacy *source, file []*source, order int) bool {
 
 // dropRepetitions keeps one copy of a complete config that the input repeats, as talosctl get machineconfig does.
 func (c *converter) dropRepetitions(sources []*source) []*source {
-	copies := len(xslices.Filter(sources, (*source).isWholeConfig))
+	copies := lists.Count(sources, (*source).isWholeConfig)
 	if copies < 2 || len(sources)%copies != 0 {
 		return sources
 	}

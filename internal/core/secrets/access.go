@@ -21,8 +21,7 @@ func (e *ReadError) Error() string { return e.Object + ": read: " + e.Err.Error(
 
 func (e *ReadError) Unwrap() error { return e.Err }
 
-// Denied describes a missing RBAC permission and its fix, or returns "" for other errors. The message is stable and
-// does not quote the API server.
+// Denied returns a stable message, free of the API server's text, for a missing RBAC permission, and otherwise "".
 func Denied(err error) string {
 	if !apierrors.IsForbidden(err) {
 		return ""

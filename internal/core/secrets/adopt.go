@@ -107,8 +107,7 @@ func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Sec
 	return nil
 }
 
-// CheckSameBundle compares the bundle of a user's Secret, to which a TalosClusterConfig refers, with the cluster's. A
-// difference is a *MismatchError.
+// CheckSameBundle returns a *MismatchError if supplied, from the user's Secret secretName, differs from bundle.
 func CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error {
 	want, err := Encode(bundle)
 	if err != nil {

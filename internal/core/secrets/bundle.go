@@ -21,9 +21,8 @@ type Clock = machinerysecrets.Clock
 // Option configures bundle generation.
 type Option = machinerysecrets.Option
 
-// WithECDSAServiceAccountKey generates the service account key in a millisecond, instead of about a second for RSA.
-// Talos and Kubernetes accept both, but some external systems, such as AWS IAM roles, require RSA. Use it for
-// short-lived clusters, such as in tests.
+// WithECDSAServiceAccountKey generates the service account key in a millisecond, instead of a second for RSA. It is for
+// short-lived clusters: Talos and Kubernetes accept it, but some systems, such as AWS IAM roles, require RSA.
 func WithECDSAServiceAccountKey() Option {
 	return machinerysecrets.WithECDSAServiceAccountKey()
 }

@@ -184,8 +184,7 @@ type CAStep struct {
 	StalePods string
 }
 
-// AdvanceCARotation returns a copy of a bundle Secret after the next step of its rotation. Each step begins a phase,
-// except for the one that records Switched.
+// AdvanceCARotation returns a copy of a bundle Secret in the next phase of its rotation, or with Switched recorded.
 func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1.Secret, error) {
 	rotation, err := CARotationOf(object)
 	if err != nil {
@@ -252,7 +251,7 @@ func (r *CARotation) start(step CAStep, now time.Time) (err error) {
 	return nil
 }
 
-// swap makes the new CA the bundle's issuing one, and keeps only the old certificate. The bundle must pass Check.
+// swap makes the new CA the bundle's issuing one, and of the old CA keeps only the certificate. bundle must pass Check.
 func (r *CARotation) swap(bundle *Bundle) {
 	issuing := r.CA.in(bundle)
 	old := (*issuing).Crt

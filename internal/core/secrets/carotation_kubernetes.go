@@ -33,8 +33,7 @@ const (
 func StateKeyName(cluster string) string { return cluster + "-state-key" }
 
 // NextKubernetesCA derives a successor to the CA certificate current from its public key and up's state key. Earlier
-// releases rotated to that CA, so it keeps the secrets files of those clusters working. A rotation now generates a
-// random key, which the old file does not reveal.
+// releases rotated to that CA, so their secrets files need it. Rotations now use a random key, which no file reveals.
 func NextKubernetesCA(current, stateKey []byte, now time.Time) (*x509.CertificateAuthority, error) {
 	random, err := machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
 	if err != nil {

@@ -44,9 +44,8 @@ var (
 	}}
 )
 
-// Decode parses a bundle in the YAML format of `talosctl gen secrets` and the existing providers. clock dates
-// checkCertificates issued from it. Unknown fields are rejected, so that none is lost. Errors name the field and line, never
-// the value. Use Check to verify completeness.
+// Decode parses a bundle in the YAML of `talosctl gen secrets` and other providers. clock dates the certificates that
+// it issues. Unknown fields are rejected, so that none is lost; Check finds missing ones. Errors never quote a value.
 func Decode(data []byte, clock Clock) (bundle *Bundle, err error) {
 	// The parser has panicked on malformed input before, and its message may quote the input.
 	defer func() {
@@ -106,8 +105,7 @@ func onlyDocument(data []byte) (*yaml.Node, error) {
 	return root, nil
 }
 
-// checkForm rejects unknown and duplicate fields and removes obsolete ones. It does not name unknown fields, which may
-// be secrets in a mangled bundle.
+// checkForm removes obsolete fields, and rejects duplicate and unknown ones. It names no unknown key: it may be secret.
 func checkForm(node *yaml.Node, form field, at string) error {
 	kept := []*yaml.Node{}
 	seen := map[string]bool{}

@@ -70,8 +70,7 @@ func BundleName(cluster string) string { return cluster + bundleSuffix }
 // TalosconfigName is the name of the Secret with a cluster's client configuration for the Talos API.
 func TalosconfigName(cluster string) string { return cluster + talosconfigSuffix }
 
-// AuthorityNames returns <cluster>-ca, -etcd, -proxy and -sa, in the order of AuthoritySecrets. Users may create any of
-// them in advance; see Adopt.
+// AuthorityNames returns <cluster>-ca, -etcd, -proxy and -sa, as AuthoritySecrets orders them. Users may supply them.
 func AuthorityNames(cluster string) []string {
 	names := make([]string, 0, len(authorities)+1)
 	for _, authority := range authorities {
@@ -144,8 +143,8 @@ func IsOwn(object *corev1.Secret) bool {
 	})
 }
 
-// BundleSecret builds the <cluster>-talos Secret and pins the contract unless it is zero. Create it, and use the
-// existing Secret on a conflict: the first write wins.
+// BundleSecret builds the <cluster>-talos Secret, and pins the contract unless it is zero. If creating the Secret
+// conflicts, the caller must use the existing one.
 func BundleSecret(cluster *clusterv1.Cluster, bundle *Bundle, pinned version.Contract) (*corev1.Secret, error) {
 	data, err := Encode(bundle)
 	if err != nil {
@@ -217,8 +216,7 @@ func TalosconfigSecret(cluster *clusterv1.Cluster, talosconfig []byte) (*corev1.
 	return object, SetTalosconfig(object, cluster.Name, talosconfig)
 }
 
-// clusterSecret builds a Secret that the Cluster owns, so that it is moved and deleted with it. Cluster API's caches
-// select by the label.
+// clusterSecret builds a Secret that is moved and deleted with the Cluster, with the label for Cluster API's caches.
 func clusterSecret(cluster *clusterv1.Cluster, name string, data map[string][]byte) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{

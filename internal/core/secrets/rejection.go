@@ -10,9 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// IsRefusal reports whether a write was rejected permanently, by a quota, admission policy, webhook or validation rule.
-// A webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except those
-// in transientCodes.
+// IsRefusal reports whether a quota, admission policy, webhook or validation rule has rejected a write permanently. A
+// webhook denial may use any code and lack a reason, so every 4xx status counts except those in transientCodes.
 func IsRefusal(err error) bool {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -36,8 +35,7 @@ var transientCodes = map[int32]bool{
 	429: true, // Too Many Requests
 }
 
-// AnswerOf returns an error's Kubernetes status reason or code. The result is stable and free of Secret data, so it can
-// be used in a condition.
+// AnswerOf returns an error's Kubernetes status reason or code, which is stable and has no Secret data, for conditions.
 func AnswerOf(err error) string {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {

@@ -27,8 +27,7 @@ type Review struct {
 	// Foreign means that the talosconfig is unusable but user-managed. Only the rotate annotation overwrites it.
 	Foreign bool
 
-	// Next is the midpoint of the certificate's lifetime. It is zero if renewal would not help, because the certificate
-	// already expires with the CA.
+	// Next is the midpoint of the certificate's lifetime, or zero if it expires with the CA, so that renewal is useless.
 	Next time.Time
 }
 
@@ -101,8 +100,8 @@ func clientCertificate(object *corev1.Secret, cluster string, bundleCA *stdx509.
 // talosconfigRotation is how a user asks for a new talosconfig.
 var talosconfigRotation = Rotation{Ask: RotateAnnotation, Answered: RotatedAnnotation}
 
-// SetTalosconfig stores a newly issued talosconfig in its Secret and records the certificate and the fulfilled rotation
-// request in annotations.
+// SetTalosconfig stores a new talosconfig in its Secret, and records its certificate and the fulfilled rotation
+// request. If the old talosconfig is from another CA, it is kept under PreviousTalosconfigKey.
 func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) error {
 	opened, err := openTalosconfig(talosconfig, cluster)
 	if err != nil {
@@ -130,8 +129,7 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 	return nil
 }
 
-// GiveEndpoints updates the endpoints of an Ichor-issued talosconfig and reports whether anything changed. It preserves
-// the key and user-edited endpoints.
+// GiveEndpoints sets the endpoints of an Ichor-issued talosconfig unless a user has edited them, and reports a change.
 func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (bool, error) {
 	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil || object.Annotations[IssuedCertificateAnnotation] != fingerprint(opened.certificate) {

@@ -19,8 +19,7 @@ func (r Rotation) Asked(object metav1.Object) bool {
 // Reason returns the message for a requested rotation.
 func (r Rotation) Reason() string { return "the annotation " + r.Ask + " requests a rotation" }
 
-// Settle marks a request as fulfilled, or clears the record of a removed request so that its value can be reused. It
-// reports whether anything changed.
+// Settle marks a request as fulfilled, or forgets a removed one so that its value can be reused. It reports a change.
 func (r Rotation) Settle(object metav1.Object) bool {
 	annotations := object.GetAnnotations()
 	asked, found := annotations[r.Ask]

@@ -63,8 +63,7 @@ func ParseContract(s string) (Contract, error) {
 	return Contract{major: major, minor: minor}, nil
 }
 
-// Supported returns the contracts available to new clusters, in order from that of the oldest supported Talos to
-// Newest. Each has golden configs.
+// Supported returns the contracts available to new clusters, oldest first. Each has golden configs.
 func Supported() []Contract {
 	contracts := make([]Contract, 0, newestMinor-oldestNodeMinor+1)
 	for minor := oldestNodeMinor; minor <= newestMinor; minor++ {
@@ -138,8 +137,7 @@ func CheckContract(contract Contract, talos Talos) error {
 	return nil
 }
 
-// machineryMinor returns the minor version in machinery's version tag. The tag is a build constant, so an unsupported
-// one means a broken build and causes a panic.
+// machineryMinor returns the minor version in machinery's version tag. It panics on a bad tag, a build constant.
 func machineryMinor(tag string) int {
 	contract, err := config.ParseContractFromVersion(tag)
 	if err != nil || contract.Major != talosMajor || contract.Minor < oldestNodeMinor {

@@ -52,9 +52,8 @@ func (e *TooNewError) Error() string {
 // Kinds lists every document kind of machinery's registry, sorted. The legacy document's is "v1alpha1".
 func Kinds() []string { return slices.Sorted(maps.Keys(firstMinorOfKind)) }
 
-// FirstSupported returns the contract of the first Talos release that supports a field, or the kind itself if pointer
-// is empty. It does not distinguish releases before the oldest supported one. It returns false for an unknown kind. An
-// unknown field yields the contract of its kind.
+// FirstSupported returns the contract of the first supported Talos release that has a field, or the kind if pointer is
+// empty or unknown. It returns false for an unknown kind.
 func FirstSupported(kind, pointer string) (Contract, bool) {
 	minor, known := firstMinorOfKind[kind]
 	if !known {
@@ -87,12 +86,9 @@ func contains(field, pointer string) bool {
 	return true
 }
 
-// CheckDocument checks that a Talos release supports a document kind and the given fields. A node rejects the whole
-// config for one unknown kind or field, which the newer machinery library does not detect. Fields are JSON Pointers
-// with numeric list indexes. Passing leaves is enough, because their ancestors are also checked. The legacy document
-// has the kind "v1alpha1".
-//
-// The error wraps a *TooNewError for the kind, or one for each unsupported field, in order.
+// CheckDocument checks that a Talos release supports a document kind ("v1alpha1" for the legacy one) and the fields,
+// which are JSON Pointers with numeric indexes and imply their ancestors. A node rejects the whole config otherwise,
+// which the newer machinery does not detect. The error wraps a *TooNewError for the kind, or for each field in order.
 func CheckDocument(talos Talos, kind string, fields ...string) error {
 	if talos.IsZero() {
 		return errors.New("the machine's Talos version must be known to check documents against it")
@@ -134,7 +130,8 @@ func tooNew(node Contract, kind string, fields []string) []string {
 
 		for _, pointer := range fields {
 			if contains(field, pointer) {
-				found = append(found, prefix(pointer, depth))
+				unsupported := strings.Split(pointer, "/")[:depth+1] // The part of pointer that matches field.
+				found = append(found, strings.Join(unsupported, "/"))
 			}
 		}
 	}
@@ -155,9 +152,4 @@ func outermost(sorted []string) []string {
 	}
 
 	return kept
-}
-
-// prefix returns the first segments of a JSON Pointer.
-func prefix(pointer string, segments int) string {
-	return strings.Join(strings.Split(pointer, "/")[:segments+1], "/")
 }

@@ -58,10 +58,8 @@ func valueRules(kind string) []valueRule {
 	return rules
 }
 
-// CheckValues checks that a Talos release accepts the values in a document that passed CheckDocument. valueOf returns
-// the encoded value at a JSON Pointer, or false if the field is unset.
-//
-// The error holds a *TooNewError for each field with a value that is too new, in order.
+// CheckValues returns a *TooNewError, in order, for each value that a Talos release rejects in a document that passed
+// CheckDocument. valueOf returns the encoded value at a JSON Pointer, or false if the field is unset.
 func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string, bool)) error {
 	if talos.IsZero() {
 		return errors.New("the machine's Talos version must be known to check values against it")
