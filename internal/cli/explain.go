@@ -4,6 +4,7 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -40,9 +41,7 @@ The text format omits apiVersion, kind and name; the other formats include them.
 			return nil
 		},
 		RunE: func(command *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				o.Path = args[0]
-			}
+			o.Path = strings.Join(args, "") // There is at most one argument.
 
 			if err := checkInputFlags(command, &o.Options, nil); err != nil {
 				return err

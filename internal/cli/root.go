@@ -135,7 +135,7 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
-// resolveFlagAlias makes --filename, which is kubectl's long name of -f, an alias of --file. Releases have had both.
+// resolveFlagAlias makes --filename, kubectl's long name of -f, an alias of --file. Ichor's releases have used both.
 func resolveFlagAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	if name == "filename" {
 		return "file"

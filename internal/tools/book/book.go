@@ -33,8 +33,7 @@ var (
 	pageTitle  = regexp.MustCompile(`(?m)^# (.+)$`)
 )
 
-// Build writes the book of the manual in the directory docs to the directory output. It needs mdbook and
-// mdbook-mermaid on the PATH.
+// Build writes the manual in the directory docs as a book to output. It needs mdbook and mdbook-mermaid on the PATH.
 func Build(ctx context.Context, docs, output string) (err error) {
 	output, err = filepath.Abs(output)
 	if err != nil {

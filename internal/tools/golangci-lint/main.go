@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command golangci-lint is golangci-lint with kube-api-linter compiled in. golangci-lint's own
-// way to add a linter (its custom command) clones a repository and builds that; this program gets
-// both from go.mod, with checksums, like every other dependency.
+// Command golangci-lint is golangci-lint with kube-api-linter compiled in. Unlike golangci-lint's custom command, which
+// clones a repository and builds it, this gets both from go.mod, with checksums, like every other dependency.
 package main
 
 import (

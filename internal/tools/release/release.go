@@ -118,10 +118,7 @@ func WriteRepository(ctx context.Context, o Options) error {
 			return err
 		}
 
-		entries[i] = Entry{
-			Name: provider.Name, Type: provider.Type,
-			URL: filepath.Join(output, provider.Label, "latest", provider.ComponentsFile),
-		}
+		entries[i] = Entry{Name: provider.Name, Type: provider.Type, URL: filepath.Join(output, provider.Label, "latest", provider.ComponentsFile)}
 	}
 
 	return WriteConfig(filepath.Join(output, ConfigFile), entries)
@@ -155,9 +152,9 @@ func ReadConfig(name string) ([]Entry, error) {
 		return nil, err
 	}
 
-	config := struct {
+	var config struct {
 		Providers []Entry `json:"providers"`
-	}{}
+	}
 	if err := yaml.UnmarshalStrict(content, &config); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -59,6 +59,7 @@ func (e *Etcd) report(format string, args ...any) {
 	}
 }
 
+// forTarget completes the commands in a message, so that they address this Cluster and its management cluster.
 func (e *Etcd) forTarget(message string) string {
 	message = prose.ForCluster(message, e.Cluster.Namespace, e.Cluster.Name)
 	if e.ForTarget == nil {

@@ -102,7 +102,12 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	}
 
 	if err := r.poll(ctx, r.advance); err != nil {
-		return fmt.Errorf("the restore has not finished; %s: %w", r.adviceIfUnfinished(), err)
+		advice := "run the command again"
+		if r.uploadedTo != "" {
+			advice = "check " + e.forTarget(prose.Talosctl(r.uploadedTo, "logs", "etcd")) + ", and " + advice
+		}
+
+		return fmt.Errorf("the restore has not finished; %s: %w", advice, err)
 	}
 
 	if err := r.updateNodes(ctx); err != nil {
@@ -136,16 +141,8 @@ func (r *restoration) reportFormerMembers() {
 	}
 }
 
-func (r *restoration) adviceIfUnfinished() string {
-	if r.uploadedTo == "" {
-		return "run the command again"
-	}
-
-	return "check " + r.etcd.forTarget(prose.Talosctl(r.uploadedTo, "logs", "etcd")) + ", and run the command again"
-}
-
-// begin deletes the old control-plane Machines, protects the workers, and declares etcd lost. It resumes an interrupted
-// run: progress is RestoreHold while the Machines are deleted, and the snapshot's checksum afterward.
+// begin deletes the old control-plane Machines, protects the workers, and declares etcd lost. It skips the steps that
+// an interrupted run has taken: r.progress is RestoreHold while the Machines are deleted, and the checksum afterward.
 func (r *restoration) begin(ctx context.Context) error {
 	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
@@ -338,7 +335,8 @@ func (r *restoration) apiServerResponds(ctx context.Context) bool {
 	return workload.CheckReady(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)) == nil
 }
 
-// bootstrapRecord returns etcd's bootstrap record. The controller writes the bundle's copy first, so that one wins.
+// bootstrapRecord returns the record of the Machine on which etcd was bootstrapped. The bundle's Secret and the
+// TalosControlPlane each have a copy. The Secret's takes precedence, because the controller writes it first.
 func (e *Etcd) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
 	secret := &corev1.Secret{}
 	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: e.Cluster.Namespace, Name: secrets.BundleName(e.Cluster.Name)}, secret); err != nil {

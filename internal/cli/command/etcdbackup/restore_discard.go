@@ -43,7 +43,7 @@ func (r *restoration) discardControlPlane(ctx context.Context, machines []cluste
 	return nil
 }
 
-// oldAPIServerStopped reports whether the API server is down. If not, it would pass for another control plane.
+// oldAPIServerStopped reports whether the API server is down. A live one would be mistaken for another control plane.
 func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
 	if !r.apiServerResponds(ctx) {
 		return true, ctx.Err() // an interrupted request proves nothing
@@ -54,7 +54,8 @@ func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// prepareDiscard runs the checks, saves the current data and sets RestoreHold, which it reverts if unacknowledged.
+// prepareDiscard runs the checks, saves the current etcd data, and sets RestoreHold to stop the controller. It restores
+// the previous annotation if the controller does not acknowledge the hold in time.
 func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.Machine) error {
 	if err := r.checkRestorable(ctx, machines); err != nil {
 		return err
@@ -108,8 +109,7 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 		return true, err
 	}
 
-	// Cluster API skips the drain once all control-plane Machines are deleted, so all are deleted before any loses its
-	// deletion hooks.
+	// Delete all Machines before removing any hook: Cluster API skips the drain once the whole control plane is deleted.
 	for i := range machines {
 		if err := r.deleteWithoutDrain(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
 			return false, fmt.Errorf("delete Machine %s: %w", machines[i].Name, err)

@@ -106,8 +106,7 @@ func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
 }
 
 // linkControlPlane returns the control-plane Machines' Node names, and corrects status.nodeRef, as Cluster API never
-// does. A reinstalled host keeps its provider ID but may be renamed, so its Machine can point to a Node of the
-// snapshot.
+// does. A reinstalled host keeps its provider ID but may be renamed, so its Machine can point to an outdated Node.
 func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// findSurvivors looks for unclaimed TalosHosts that still respond as workers of the cluster. Unless the Cluster was
-// recreated, such a host was removed on purpose, and counts only if the user or an earlier run has marked it.
+// findSurvivors sets r.recreated, and collects in r.survivors the unclaimed TalosHosts that still respond as workers or
+// have SurvivorAnnotation. Unless the Cluster was recreated, a host without that annotation was removed on purpose.
 func (r *restoration) findSurvivors(ctx context.Context) error {
 	machines, err := analysis.ListMachines(ctx, r.etcd.Client, r.etcd.Cluster)
 	r.recreated = r.progress() == "" && !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })

@@ -21,9 +21,8 @@ import (
 // skippedForRestore is the value of Cluster API's skip-remediation annotation that a restore sets.
 const skippedForRestore = "ichor-etcd-restore"
 
-// protectWorkers suspends the remediation of all workers. One that joined after the snapshot has no Node in the
-// restored etcd, so a MachineHealthCheck would delete it at once. The storage hooks would allow that, because Longhorn
-// has forgotten its replicas too.
+// protectWorkers suspends the remediation of all workers. One that joined after the snapshot has no Node in it, so a
+// MachineHealthCheck would delete it, and the storage hooks would agree, as Longhorn has forgotten its replicas too.
 func (r *restoration) protectWorkers(ctx context.Context) error {
 	workers, err := r.workers(ctx)
 	if err != nil {

@@ -32,8 +32,7 @@ func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string
 		return err
 	}
 
-	// The copies hold the cluster's Secrets, so they go beside the snapshot instead of the system's temporary
-	// directory.
+	// The copies hold the cluster's Secrets, so they go beside the snapshot, not into the system's temporary directory.
 	directory, err := os.MkdirTemp(filepath.Dir(file), ".partial-")
 	if err != nil {
 		return err

@@ -92,7 +92,8 @@ func (e *Etcd) List(ctx context.Context) error {
 	return nil
 }
 
-// latestFor names the latest snapshot whose keys are the cluster's or unknown, except those of discarded data, or "".
+// latestFor returns the name of the latest snapshot that was taken with the cluster's secrets or unknown ones, or "".
+// It skips the snapshots that a restore took of the data that it discarded.
 func latestFor(stored []snapshot.Stored, cluster snapshot.Origin) string {
 	for _, s := range slices.Backward(stored) {
 		if !s.Info.Discarded && (s.Info.Keys == cluster.Keys || s.Info.Keys == "") {
@@ -103,6 +104,7 @@ func latestFor(stored []snapshot.Stored, cluster snapshot.Origin) string {
 	return ""
 }
 
+// relation describes a snapshot's origin. A predecessor has the cluster's secrets, but another etcd bootstrap.
 func relation(origin, cluster snapshot.Origin) string {
 	switch {
 	case origin.Keys == "" || cluster.Keys == "":

@@ -27,7 +27,7 @@ func checkNewCluster(name, namespace string) error {
 }
 
 func checkEmptyFolder(directory string) error {
-	// Any other problem shows when the folder is written.
+	// A missing folder is fine, and any other error recurs when the folder is written.
 	if entries, _ := os.ReadDir(directory); len(entries) > 0 {
 		return fmt.Errorf("folder %s is not empty: remove it, or choose another with --output-dir", directory)
 	}

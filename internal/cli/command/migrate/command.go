@@ -71,7 +71,12 @@ func (o *CommandOptions) migrate(ctx context.Context) error {
 		return fmt.Errorf("no migration of Cluster %s is in progress", cluster.Name)
 	}
 
-	plan, err := o.prepare(ctx, c, cluster)
+	allow, err := input.ParseAllowed(o.Allowed)
+	if err != nil {
+		return err
+	}
+
+	plan, err := Prepare(ctx, c, cluster, Options{Accepted: o.Accepted, Allow: allow, Schemas: admission.Embedded()})
 	if err != nil {
 		return err
 	}
@@ -87,15 +92,6 @@ func (o *CommandOptions) migrate(ctx context.Context) error {
 	}
 
 	return o.resume(ctx, journal, cluster)
-}
-
-func (o *CommandOptions) prepare(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) (*Plan, error) {
-	allow, err := input.ParseAllowed(o.Allowed)
-	if err != nil {
-		return nil, err
-	}
-
-	return Prepare(ctx, c, cluster, Options{Accepted: o.Accepted, Allow: allow, Schemas: admission.Embedded()})
 }
 
 // printPlan writes the steps as comments, so that the output is valid YAML.

@@ -98,8 +98,6 @@ func Open(ctx context.Context, c client.Client, cluster client.ObjectKey) (*Jour
 // Done reports whether Ichor has taken over.
 func (j *Journal) Done() bool { return j.begun > len(j.Steps) }
 
-func (j *Journal) finishing() bool { return j.begun > len(j.Steps)+1 }
-
 // record stores how many steps have begun. The optimistic lock stops one of two concurrent runs.
 func (j *Journal) record(ctx context.Context, begun int) error {
 	if begun == j.begun {
@@ -183,7 +181,7 @@ func (j *Journal) Rollback(ctx context.Context) error {
 
 // checkReversible rejects a rollback after --finish, or after Ichor has made changes unknown to the old providers.
 func (j *Journal) checkReversible(ctx context.Context) error {
-	if j.finishing() {
+	if j.begun > len(j.Steps)+1 { // Finish has begun to delete the old objects.
 		return unfit("the old objects of Cluster %s are being deleted, so there is no way back: run the command again with --finish", j.Cluster)
 	}
 
@@ -227,8 +225,14 @@ func (j *Journal) Finish(ctx context.Context) error {
 	}
 
 	for _, old := range j.Old {
+		usesOld := func(d clusterv1.MachineDeployment) bool {
+			ref := d.Spec.Template.Spec.Bootstrap.ConfigRef
+
+			return isSideroConfigRef(ref) && ref.Kind == old.Kind && ref.Name == old.Name
+		}
+
 		// Another Cluster may share a template.
-		if slices.ContainsFunc(deployments.Items, func(d clusterv1.MachineDeployment) bool { return refersTo(&d, old) }) {
+		if slices.ContainsFunc(deployments.Items, usesOld) {
 			continue
 		}
 
@@ -238,12 +242,6 @@ func (j *Journal) Finish(ctx context.Context) error {
 	}
 
 	return j.client.Delete(ctx, j.secret)
-}
-
-func refersTo(deployment *clusterv1.MachineDeployment, old Ref) bool {
-	ref := deployment.Spec.Template.Spec.Bootstrap.ConfigRef
-
-	return isSideroConfigRef(ref) && ref.Kind == old.Kind && ref.Name == old.Name
 }
 
 // deleteOld deletes an old object. It pauses the object again first, in case a GitOps tool has removed the annotation.

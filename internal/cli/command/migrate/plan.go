@@ -159,6 +159,7 @@ func (p *planner) await(object client.Object, state State, description string) {
 	p.plan.Steps = append(p.plan.Steps, Step{Description: fmt.Sprintf(description, refTo(object)), Object: refTo(object), Await: state})
 }
 
+// awaitForward adds a step that waits for the state, and that a rollback skips.
 func (p *planner) awaitForward(object client.Object, state State, description string) {
 	p.await(object, state, description)
 	p.plan.Steps[len(p.plan.Steps)-1].ForwardOnly = true
@@ -320,7 +321,8 @@ func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Me
 	}
 }
 
-// switchMachine adds the step that points a Machine to Ichor. A control-plane Machine loses its owner, to be adopted.
+// switchMachine adds the step that points a Machine to its new TalosConfig. A control-plane Machine also loses its old
+// owner, so that Ichor's TalosControlPlane can adopt it.
 func (p *planner) switchMachine(machine *clusterv1.Machine, kubernetes string) {
 	gates := machine.Spec.ReadinessGates
 

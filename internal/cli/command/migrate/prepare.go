@@ -107,8 +107,8 @@ func (s *source) readNodes(ctx context.Context) ([]adopt.Node, error) {
 	return nodes, errors.Join(errs...)
 }
 
-// endpointIfSoleNode returns the Cluster's endpoint host if that is an address of machine and machine is the only
-// control-plane Machine, or else "". Ichor dials the endpoint address only if it is told to.
+// endpointIfSoleNode returns the Cluster's endpoint host if it is an address of machine, the only control-plane
+// Machine, or else "". Ichor dials a node at the endpoint's address only if that is set as the node's address.
 func (s *source) endpointIfSoleNode(machine *clusterv1.Machine) string {
 	host := s.cluster.Spec.ControlPlaneEndpoint.Host
 	isEndpoint := slices.ContainsFunc(machine.Status.Addresses, func(a clusterv1.MachineAddress) bool { return a.Address == host })

@@ -200,6 +200,7 @@ func (s *source) checkMachine(machine *clusterv1.Machine) error {
 	}
 }
 
+// restrictsJoin reports whether an unstructured value has, at any depth, a field restrictJoin that is not false.
 func restrictsJoin(value any) bool {
 	fields, _ := value.(map[string]any)
 

@@ -146,8 +146,8 @@ func (s *Step) await(ctx context.Context, c client.Client, key client.ObjectKey)
 	}
 }
 
-// remove deletes a paused object without its dependents, and without the clean-up of its controller. The old control
-// plane would delete every Machine with the control-plane label, regardless of its owner.
+// remove deletes a paused object, and returns a reason to wait until it is gone. It orphans the dependents and drops
+// the controller's finalizers, because the old control plane would delete every Machine with the control-plane label.
 func remove(ctx context.Context, c client.Client, object *unstructured.Unstructured) (waiting string, _ error) {
 	if err := c.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
 		return "", client.IgnoreNotFound(err)

@@ -174,8 +174,8 @@ var formAccessors = regexp.MustCompile(`^/(` + strings.Join([]string{
 // controlPlaneAccessors match what a worker has only in the legacy form, and never reads.
 var controlPlaneAccessors = regexp.MustCompile(`^/K8s(Admission|APIServerConfig|Audit|ControllerManager|CoreDNS|Flannel|InlineManifest|Proxy|Scheduler)`)
 
-// differences returns the settings that another config changes. It first compares both after Ichor has moved their
-// legacy fields. That would hide an error in Ichor's mapping, so it then compares what Talos reads from each.
+// differences returns the paths of the settings in which other differs from c. It first compares the two with their
+// legacy fields moved into documents. That would hide an error in the move, so it then compares what Talos reads.
 func (c config) differences(other config) []string {
 	talos := version.Newest().Talos()
 

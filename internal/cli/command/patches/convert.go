@@ -213,9 +213,7 @@ func (o *ConvertOptions) convertPatches(documents []convert.Document) (err error
 	result, err := convert.Convert(documents, options)
 	if rejected, ok := errors.AsType[*convert.Error](err); ok {
 		return o.printConversionErrors(rejected.Faults)
-	}
-
-	if err != nil {
+	} else if err != nil {
 		return err
 	}
 
@@ -277,7 +275,7 @@ func warningAt(place convert.Place, message string) analysis.Finding {
 	return finding
 }
 
-// check validates the patch as admission and rendering would.
+// check validates the patch as admission and rendering would, and prints the findings, followed by any notes.
 func (o *ConvertOptions) check(result *convert.Result) error {
 	found := analysis.NewFindings(&manifest.Set{})
 
@@ -348,13 +346,11 @@ func (o *ConvertOptions) addAdmissionErrors(result *convert.Result, found *analy
 
 	for _, each := range rejected {
 		place, ok := result.Find(each.Field)
-		message := each.Message
-
 		if !ok {
-			message = cmp.Or(each.Field, "the patch") + ": " + message
+			each.Message = cmp.Or(each.Field, "the patch") + ": " + each.Message
 		}
 
-		found.Add(errorAt(place, message), "")
+		found.Add(errorAt(place, each.Message), "")
 	}
 
 	return nil

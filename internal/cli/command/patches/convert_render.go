@@ -82,7 +82,8 @@ func renderPatchAlone(result *convert.Result, contract version.Contract, onlyTyp
 	return nil
 }
 
-// suggestFlags returns advice if the patch renders with another value for a flag that was neither passed nor detected.
+// suggestFlags returns advice, or false, for a patch that failed to render with the given contract. It tries older
+// contracts and the control-plane machine type, unless the user or the input has fixed them.
 func (o *ConvertOptions) suggestFlags(result *convert.Result, failed version.Contract) (string, bool) {
 	var older []version.Contract
 	if !o.ContractSet && result.Whole == nil {
@@ -242,8 +243,7 @@ func findingFromError(result *convert.Result, fault *machineconfig.Error) analys
 	return finding
 }
 
-// findingFromWarning converts a warning to a finding. If it concerns a field of the input, the field's location
-// replaces the name of the patch.
+// findingFromWarning converts a warning to a finding, with the input field's location in place of the patch's name.
 func findingFromWarning(result *convert.Result, warning string) analysis.Finding {
 	source := machineconfig.Source{Layer: machineconfig.Layer(result.Patch.Spec.Layer), Kind: machineconfig.KindTalosConfigPatch, Name: result.Patch.Name}
 

@@ -31,6 +31,7 @@ func annotate(ctx context.Context, c client.Client, object client.Object, key st
 // InManifest reports whether an annotation comes from a manifest or a template, so that no command can change it.
 func InManifest(object client.Object, key string) bool { return serverSideApplierOf(object, key) != "" }
 
+// serverSideApplierOf returns the field manager that owns an annotation through server-side apply, or "".
 func serverSideApplierOf(object client.Object, key string) string {
 	for _, entry := range object.GetManagedFields() {
 		fields, _ := json.Marshal(entry.FieldsV1) // They were decoded from JSON.

@@ -152,7 +152,8 @@ func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 	return sentences
 }
 
-// bootFailed reports whether an operation is stuck after its reboot, or has left a control-plane node and the API down.
+// bootFailed reports whether a node needs a reboot: its operation is stuck waiting for readiness after the boot, or has
+// ended on a control-plane node with its cleanup pending, which shows that the Kubernetes API is down.
 func bootFailed(m *clusterv1.Machine, state nodeops.State) bool {
 	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
 	leftDown := state.CleanupPending() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook

@@ -29,7 +29,7 @@ func (o *ImagesOptions) defaultImages(ctx context.Context, set *manifest.Set) (f
 		}
 
 		if len(found[release]) == 0 && len(o.Files) == 0 && listed[release] == nil {
-			listed[release] = version.Images{} // The nodes are asked once.
+			listed[release] = version.Images{} // An empty entry keeps the nodes from being queried again.
 			found[release] = o.imagesOnNodes(ctx, set, release)
 		}
 

@@ -75,13 +75,13 @@ func (o *PlanOptions) print(ctx context.Context, c client.Reader, namespace stri
 	return follow(ctx, o, time.Second, planText, func() (*analysis.ClusterPlan, error) { return o.read(ctx, c, namespace) })
 }
 
-// follow prints a report, and with Watch each change of it.
+// follow prints what read returns, formatted by text. With Watch, it reads at each interval and prints every change.
 func follow[T any](ctx context.Context, o *PlanOptions, interval time.Duration, text func(*T, int, func(string) string) string, read func() (*T, error)) error {
 	var last *T
 
 	return wait.PollUntilContextCancel(ctx, interval, true, func(context.Context) (bool, error) {
 		switch current, err := read(); {
-		case err != nil && last != nil: // a self-hosted cluster's API server goes down during the upgrade
+		case err != nil && last != nil: // Keep watching: a self-hosted cluster's API server goes down during an upgrade.
 			_, err = fmt.Fprintf(o.ErrOut, "Failed to read the plan; retrying: %v\n", err)
 
 			return false, err
@@ -113,7 +113,7 @@ func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace strin
 	}
 
 	if plan.Watch(time.Now()) == "" {
-		plan.WatchedUntil = time.Time{}
+		plan.WatchedUntil = time.Time{} // The period in which a change can be taken back is over.
 	}
 
 	if time.Since(o.checked) >= extensionInterval {

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// fleetText has a row for each Cluster. Below, it states each message once, with its Clusters.
+// fleetText returns a table with a row for each Cluster, and then each distinct message with the Clusters that have it.
 func fleetText(fleet *analysis.Fleet, width int, forTarget func(string) string) string {
 	if len(fleet.Clusters) == 0 {
 		return "No Cluster has a TalosControlPlane\n"

@@ -37,6 +37,7 @@ type explanation struct {
 // explain renders a machine's masked config with the origin of each value. Failures become notices or findings.
 func (s *server) explain(r *request, m machine) explanation {
 	result := explanation{notices: r.Notices(fleet.ConfigKinds...)}
+	lacksData := func(n fleet.Notice) bool { return n.Kind == fleet.Unavailable || n.Kind == fleet.Loading }
 	if r.Set.Live && slices.ContainsFunc(result.notices, lacksData) {
 		result.notices = append(result.notices, fleet.Notice{Kind: fleet.Note, Message: "The config lacks what those objects set"})
 	}

@@ -62,12 +62,11 @@ type clusterSummary struct {
 	Notices  []fleet.Notice
 }
 
-// Overshadows reports whether the plan's status is not shown by a moving node or the next one, and needs its own line.
+// Overshadows reports whether the plan's status needs its own line, because no node in Moving or Next has that status.
 func (s clusterSummary) Overshadows() bool {
-	urgent := planStatus(s.Plan.Reason)
-	shown := slices.ContainsFunc(s.Moving, func(row nodeRow) bool { return row.Status == urgent }) || (s.Next != nil && s.Next.Status == urgent)
+	showsPlan := func(row nodeRow) bool { return row.Status == planStatus(s.Plan.Reason) }
 
-	return !shown
+	return !slices.ContainsFunc(s.Moving, showsPlan) && (s.Next == nil || !showsPlan(*s.Next))
 }
 
 type hostRow struct {
@@ -155,7 +154,7 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 	}
 
 	switch {
-	case plan.Reason != "":
+	case plan.Reason != "": // A plan exists, and has its own headline.
 	case !r.Set.Live:
 		summary.Headline = "Files have no plan"
 	case len(r.Notices(planKinds...)) > 0:
@@ -191,7 +190,7 @@ func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 		return status{toneBad, "No manager"}
 	case !plan.cluster.DeletionTimestamp.IsZero():
 		return status{toneBusy, "Deleting"}
-	case state.State == reasons.NeedsUser && !reasons.Of(state.Reason).Expected: // outranks the cases below
+	case state.State == reasons.NeedsUser && !reasons.Of(state.Reason).Expected: // Show this even if a node is unhealthy.
 	case slices.ContainsFunc(plan.Nodes, unhealthy):
 		return statusUnhealthy
 	case plan.Reason == "":

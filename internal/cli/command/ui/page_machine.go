@@ -3,8 +3,8 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -57,8 +58,7 @@ type machine struct {
 	subject *inventory.Subject
 }
 
-// findMachine looks up the Machine and the render subject that the URL names. If no Machine has that name, the subject
-// is one that a template would create.
+// findMachine looks up the Machine that the URL names and its render subject, or else a subject from a template.
 func findMachine(r *request) (found machine, ok bool) {
 	name := r.PathValue("machine")
 	found.object = manifest.Find(r.MachinesOf(r.cluster), r.cluster.Namespace, name)
@@ -133,7 +133,8 @@ func (m machine) facts(r *request, explained explanation, plan clusterPlan) []fa
 
 		var address string
 		if addresses := m.object.Status.Addresses; len(addresses) > 0 {
-			address = addresses[max(0, slices.IndexFunc(addresses, func(a clusterv1.MachineAddress) bool { return a.Type == clusterv1.MachineInternalIP }))].Address
+			internal := lists.First(addresses, func(a clusterv1.MachineAddress) bool { return a.Type == clusterv1.MachineInternalIP })
+			address = cmp.Or(internal, addresses[0]).Address
 		}
 
 		facts = append(facts, fact{Label: "Node", Value: m.object.Status.NodeRef.Name}, fact{Label: "Address", Value: address},

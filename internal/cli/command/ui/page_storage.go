@@ -268,7 +268,7 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 	return rows
 }
 
-// qualified returns "Not checked" for the strategy None, and else notes if the verdict assumed the default policy.
+// qualified adapts a verdict to the policy: the strategy None gives "Not checked", and an assumed default is labeled.
 func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPolicy bool) verdictView {
 	switch {
 	case strategy == bootstrapv1.StorageStrategyNone:
@@ -278,10 +278,6 @@ func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPoli
 	}
 
 	return v
-}
-
-func lacksData(notice fleet.Notice) bool {
-	return notice.Kind == fleet.Unavailable || notice.Kind == fleet.Loading
 }
 
 // newVerdictView formats a verdict. If Machines are being operated on, that may be what blocks, so it advises waiting.

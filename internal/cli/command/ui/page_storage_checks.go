@@ -28,7 +28,8 @@ func (v *storageView) fillFromMachines(r *request, state *longhorn.State) {
 	v.Nodes = v.evaluate(r, state, nodes)
 }
 
-// markUnchecked shows which checks are off. With a TalosStorage, Longhorn checks deletions despite storageSafety Off.
+// markUnchecked marks the verdicts whose checks are off. With a TalosStorage, storageSafety Off keeps Longhorn's
+// verdict on deletions, because that is still enforced.
 func (n *storageNode) markUnchecked(spec *controlplanev1.NodeOperationsSpec, hasTalosStorage bool) {
 	if spec.StorageSafety == controlplanev1.StorageSafetyOff {
 		n.Reboot = verdictView{statusUnchecked, "storageSafety is Off"}

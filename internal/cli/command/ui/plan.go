@@ -88,11 +88,12 @@ func (p clusterPlan) queueKubernetesUpgrades() {
 	}
 }
 
-// unhealthy reports whether an up-to-date row's node is unhealthy, which is the only case in which it has a message.
+// unhealthy reports whether a row's node is up to date but unhealthy. An up-to-date row has a message only then.
 func unhealthy(row schedule.Row) bool {
 	return row.Reason == controlplanev1.PlanUpToDateReason && row.Message != ""
 }
 
+// doubted returns the Nodes that the plan reports as unhealthy or unknown.
 func (p clusterPlan) doubted() (nodes fleet.Doubted) {
 	for _, row := range p.Nodes {
 		if row.Node != "" && (unhealthy(row) || row.Reason == controlplanev1.NodesUnknownReason) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -80,9 +81,8 @@ func (b *board) update(current progress, now time.Time) {
 	b.rows = rows
 }
 
-// showsDetail reports whether to print a line's detail after its step has lasted that long. A factual detail appears at
-// once, unless the node is queued behind others. Advice appears after a delay, and mostly once no other node
-// progresses.
+// showsDetail reports whether to print a line's detail, given how long its step has lasted and whether any node is
+// working. A fact is shown at once. Advice waits, and a node that is not working gives none while others are.
 func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
 	switch {
 	case l.queued && othersMove:
@@ -109,7 +109,7 @@ func (b *board) newFailures() progress {
 	return b.reported[before:]
 }
 
-// omitDetails removes the details of lines from their rows, because the error that ends the run has them.
+// omitDetails clears the detail of the rows named in lines, because the error that ends the run prints those details.
 func (b *board) omitDetails(lines progress) {
 	for i := range b.rows {
 		if r := &b.rows[i]; slices.ContainsFunc(lines, func(l line) bool { return l.name == r.name }) {
@@ -121,7 +121,7 @@ func (b *board) omitDetails(lines progress) {
 
 // remaining returns a suffix such as ", 2 more nodes to go" for the nodes that still await their operation, or "".
 func (b *board) remaining() string {
-	if count := len(xslices.Filter(b.rows, func(r row) bool { return !r.pool && !r.operating && r.activity != done })); count > 0 {
+	if count := lists.Count(b.rows, func(r row) bool { return !r.pool && !r.operating && r.activity != done }); count > 0 {
 		return ", " + prose.Plural(count, "more node") + " to go"
 	}
 

@@ -34,14 +34,17 @@ type changes struct {
 
 	changed []object
 
-	// left are the objects that are no longer in the folder.
-	left []local.Entry
+	// removed are the objects that are no longer in the folder.
+	removed []local.Entry
 
 	// entries are all objects to remember.
 	entries []local.Entry
 }
 
-func (c *changes) pending(prune bool) bool { return len(c.changed) > 0 || (prune && len(c.left) > 0) }
+// pending reports whether an object must be applied or, with prune, deleted.
+func (c *changes) pending(prune bool) bool {
+	return len(c.changed) > 0 || (prune && len(c.removed) > 0)
+}
 
 // compare finds the folder's objects that differ from the stored ones, and the applied objects that have left the
 // folder. After an adoption, it skips the control-plane Machines, which their TalosControlPlane then manages.
@@ -69,7 +72,7 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 		// The digest detects a field that was removed from the file, and contains detects an edit with kubectl.
 		if stored := c.stored[each.Ref]; stored == nil || previous != each.Digest || !contains(stored.Object, each.content.Object) {
 			c.changed = append(c.changed, each)
-			entry.Digest = ""
+			entry.Digest = "" // store records the digest once the object is applied.
 		}
 
 		c.entries = append(c.entries, entry)
@@ -93,7 +96,7 @@ func (c *changes) addRemaining(ctx context.Context, reader client.Reader, remain
 
 		c.entries = append(c.entries, entry)
 		if !entry.Keep {
-			c.left = append(c.left, entry)
+			c.removed = append(c.removed, entry)
 		}
 	}
 
@@ -206,7 +209,7 @@ func pruneStages(removed []local.Entry) (first, later []local.Entry) {
 	return first, later
 }
 
-// prune deletes objects. It deletes the Machine of a host too, or lowering the replicas would remove an arbitrary one.
+// prune deletes objects. With a TalosHost, it deletes the Machine on it, so that a scale-down picks no other Machine.
 func (r *run) prune(ctx context.Context, entries []local.Entry) error {
 	for _, entry := range entries {
 		if entry.Kind == kindHost {

@@ -12,7 +12,7 @@ import (
 )
 
 // checkAge rejects a folder that would revert edits of the last applied one, unless --revert is set. It returns the
-// objects that differ if the history cannot tell which version is newer.
+// objects whose newer version is unknown: all that differ, if the state came from elsewhere without a history.
 func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
 	history := r.State.AppliedHistory()
 	folder := r.checkout()

@@ -119,6 +119,7 @@ func (o Options) checkOwnership(now snapshot) error {
 	}
 }
 
+// pausedByThirdParty reports whether the Cluster is paused by neither the folder nor Ichor, as during clusterctl move.
 func (o Options) pausedByThirdParty(now snapshot) bool {
 	_, pausedByIchor := now.cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
 

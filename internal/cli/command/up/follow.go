@@ -136,8 +136,8 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		return false, f.checkStalled(ctx)
 	}
 
-	deleted := s.cluster == nil && f.run.latest.deleting() && !f.forever
-	if f.run.latest = s; deleted {
+	deletionFinished := s.cluster == nil && f.run.latest.deleting() && !f.forever
+	if f.run.latest = s; deletionFinished {
 		return true, nil
 	}
 
@@ -226,8 +226,8 @@ func (f *follower) checkStalled(ctx context.Context) error {
 	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.run.Folder.Cluster.Name, f.run.Timeout, f.explain(ctx, f.last.pending()))
 }
 
-// showIfCurrent shows the board unless it may be left from the previous run: there is no new plan yet, or a failed node
-// is not assessed yet. It waits at most blockedPeriod for the latter, because the node may be unreachable.
+// showIfCurrent shows the board, unless its data may be from the previous run: there is no plan yet, or a failed node
+// has not reported its version. Such a node may be unreachable, so it delays the board by at most blockedPeriod.
 func (f *follower) showIfCurrent(s snapshot) {
 	unconfirmed := time.Since(f.started) < blockedPeriod && slices.ContainsFunc(s.plan.Nodes, func(row schedule.Row) bool {
 		return row.Reason == controlplanev1.OperationFailedReason && row.Current.Version == ""

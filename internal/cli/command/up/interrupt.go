@@ -42,8 +42,7 @@ func (f *follower) interrupted(ctx context.Context) error {
 	return errors.Join(refusef("%s", message), stopErr)
 }
 
-// leftovers returns a line for each effect that an unfinished rollout leaves, with its hosts. It omits config changes
-// that had succeeded before since.
+// leftovers lists the effects of an unfinished rollout by host, except config changes that had succeeded before since.
 func (s snapshot) leftovers(since time.Time) progress {
 	states := make([]nodeops.State, len(s.machines))
 	failed := map[string]bool{}
@@ -73,7 +72,7 @@ func (s snapshot) leftovers(since time.Time) progress {
 	return xslices.Map(effects, func(effect string) line { return line{name: prose.Names(hostsOf[effect]), detail: effect} })
 }
 
-// configLeftover says whether a node's last config change stays or is reverted, or returns "" if there is no news.
+// configLeftover describes whether a node's last config change stays or is reverted, or returns "" for no message.
 func configLeftover(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
 	record := &state.Record
 	trial := &state.History.Trial

@@ -17,7 +17,8 @@ import (
 // stoppedPeriod replaces blockedPeriod for a failure that this run has assessed. The manager clears old ones at once.
 const stoppedPeriod = 2 * time.Second
 
-// blockedPeriod returns how long a blocker must last to end the run.
+// blockedPeriod returns how long a blocker must last to end the run: longer while the manager may still act on a node,
+// and shorter after a failure that it has confirmed in this run by reading the node's version.
 func (s snapshot) blockedPeriod() time.Duration {
 	stopped := slices.ContainsFunc(s.plan.Nodes, func(row schedule.Row) bool {
 		return row.Reason == controlplanev1.OperationFailedReason && row.Current.Version != ""

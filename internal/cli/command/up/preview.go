@@ -70,7 +70,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	// occupied are the hosts that have left the folder, but have a Machine.
 	var occupied []string
 
-	for _, entry := range c.left {
+	for _, entry := range c.removed {
 		if entry.Kind == kindControlPlane {
 			return nil, fmt.Errorf("%s has left the folder, and deleting it would delete the whole control plane: restore its name", entry.Ref)
 		}
@@ -108,7 +108,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 
 	staying := now
 	if prune {
-		staying = p.addPruned(c.left, now)
+		staying = p.addPruned(c.removed, now)
 	}
 
 	p.addPools(afterSide, staying)
@@ -143,8 +143,7 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 			p.compared = append(p.compared, consent.HostOf(m))
 		}
 
-		// Skip a scale-down: its note advises annotating a Machine, but up chooses the Machine by the removed host
-		// file.
+		// Skip a scale-down: its note advises annotating a Machine, but up picks the one whose host file was removed.
 		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
 
 		if scalesDown || diff.Effect == analysis.EffectCreated || (diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate) {

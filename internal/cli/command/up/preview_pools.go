@@ -76,7 +76,8 @@ func (p *preview) addPools(after analysis.Side, now snapshot) {
 				installed++
 			}
 
-			if after := each.rolloutAfter.Time; controlplane.RolloutIsDue(after, m.CreationTimestamp.Time, after) { // now or later
+			// Evaluate spec.rollout.after at its own time, so that a future rollout counts too.
+			if after := each.rolloutAfter.Time; controlplane.RolloutIsDue(after, m.CreationTimestamp.Time, after) {
 				p.addReplacement(m, now)
 			}
 		}
@@ -135,7 +136,8 @@ func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	}
 }
 
-// checkRemovals rejects renaming an occupied host, and removing all control-plane hosts.
+// checkRemovals rejects renaming a host that has a Machine, and removing all control-plane hosts, unless a spare host
+// replaces the only one. occupied names the hosts that have left the folder but still have a Machine.
 func checkRemovals(occupied []string, after analysis.Side, now snapshot) error {
 	for _, host := range after.Findings.Set().TalosHosts {
 		for _, name := range occupied {

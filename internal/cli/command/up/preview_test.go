@@ -174,7 +174,7 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 // (true). The user must confirm both that deletion and the install on the free host "spare", which replaces it.
 func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) {
 	g := NewWithT(t)
-	c := &changes{stored: objectsOf(g, stored), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}
+	c := &changes{stored: objectsOf(g, stored), removed: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}
 
 	p, err := newPreview(c, true, healthy(), nil)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -187,7 +187,7 @@ func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{
 		stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "replicas: 1", "replicas: 0", 1)),
-		left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}},
+		removed: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}},
 	}
 
 	g.Expect(newPreview(c, false, healthy(), nil)).Error().To(MatchError(ContainSubstring("add --prune")))
@@ -195,7 +195,7 @@ func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
 }
 
 // The preview rejects two edits, with or without --prune: renaming a TalosHost that has a Machine, and removing every
-// control-plane host. Each key is the host whose manifest was removed from the folder (changes.left). The worker's
+// control-plane host. Each key is the host whose manifest was removed from the folder (changes.removed). The worker's
 // address reappears under the name "renamed", which makes its removal a rename.
 func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
 	for left, want := range map[string]string{"worker": "cannot be renamed", "cp": "every control-plane host has left"} {
@@ -207,7 +207,7 @@ func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T)
 
 				c := &changes{
 					stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "name: worker,", "name: renamed,", 1)),
-					left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: left}}},
+					removed: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: left}}},
 				}
 
 				g.Expect(newPreview(c, prune, now, nil)).Error().To(MatchError(ContainSubstring(want)))
@@ -239,7 +239,7 @@ func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 `
 
 	g := NewWithT(t)
-	c := &changes{stored: objectsOf(g, withControlPlane(withSpare)), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "cp"}}}}
+	c := &changes{stored: objectsOf(g, withControlPlane(withSpare)), removed: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "cp"}}}}
 
 	p, err := newPreview(c, true, healthy(), nil)
 	g.Expect(err).NotTo(HaveOccurred())

@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -257,13 +258,13 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 // Otherwise, no new node could join, and etcd may need the member.
 func (s snapshot) withReplacement(l line, m *clusterv1.Machine) line {
 	members := s.machinesOf(manifest.Ref{Kind: kindControlPlane})
-	responding := xslices.Filter(members, func(member *clusterv1.Machine) bool {
+	responding := lists.Count(members, func(member *clusterv1.Machine) bool {
 		host := s.host(member.Labels[infrastructurev1.HostLabel])
 
 		return host != nil && conditions.IsTrue(host, infrastructurev1.ReadyCondition)
 	})
 
-	if l.activity == down && m.Status.NodeRef.IsDefined() && metav1.GetControllerOf(m) != nil && 2*len(responding) > len(members) {
+	if l.activity == down && m.Status.NodeRef.IsDefined() && metav1.GetControllerOf(m) != nil && 2*responding > len(members) {
 		l.detail += ". If it is lost for good, run " + prose.Command("replace", m.Name)
 	}
 
@@ -275,7 +276,8 @@ func isRetained(host *infrastructurev1.TalosHost) bool {
 	return host != nil && conditions.GetReason(host, infrastructurev1.ReadyCondition) == infrastructurev1.RetainedReason
 }
 
-// isAdopting reports whether a Machine is being linked to a running node. Only then can it name an unclaimed host.
+// isAdopting reports whether a Machine without a Node is being linked to a host that already runs one. The host then
+// has an adoption on record, or is still unclaimed, since only an adopting Machine names its host before the claim.
 func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
 	hasNode := m.Status.NodeRef.IsDefined()
@@ -326,8 +328,8 @@ func joiningStatus(row schedule.Row) line {
 	return status
 }
 
-// queuedStatus returns the line of a node whose operation has not started. If the wait ends by itself, its cause is
-// shown at once (factual). Advice to the user is delayed.
+// queuedStatus returns the line of a node whose operation has not started. The cause of a wait that ends by itself is
+// marked as factual, so that it is shown at once, unlike advice to the user.
 func queuedStatus(m *clusterv1.Machine, row schedule.Row) line {
 	status := lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
 	status.queued = row.Reason == controlplanev1.OperationQueuedReason
@@ -353,11 +355,9 @@ func awaitsUpdate(m *clusterv1.Machine) bool {
 // deploymentStatus returns a MachineDeployment's line. It counts the Machines itself, because the status lags.
 func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 	machines := s.machinesOf(manifest.Ref{Kind: kindDeployment, Name: d.Name})
-	current := len(xslices.Filter(machines, func(m *clusterv1.Machine) bool {
-		hasVersion := m.Spec.Version == d.Spec.Template.Spec.Version
-
-		return hasVersion && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
-	}))
+	current := lists.Count(machines, func(m *clusterv1.Machine) bool {
+		return m.Spec.Version == d.Spec.Template.Spec.Version && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
+	})
 	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
 	statusStale := d.Status.ObservedGeneration != d.Generation
 

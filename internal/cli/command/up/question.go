@@ -100,8 +100,7 @@ func (o Options) checkFailingVolumes(failing []string) error {
 	return refusef("--yes does not accept a volume that would fail: correct it, attach its disk, or omit --yes:\n  %s", prose.Printable(strings.Join(failing, "\n  ")))
 }
 
-// cancelHints returns how to cancel each disruption that a command, not the folder, has requested. No edit of the
-// folder would remove it from the question.
+// cancelHints returns how to cancel each disruption that was requested with a command, which no edit can remove.
 func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	for i := range s.machines {
 		m := &s.machines[i]

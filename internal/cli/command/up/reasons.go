@@ -50,7 +50,7 @@ func controlPlaneLine(tcp *controlplanev1.TalosControlPlane, machines []*cluster
 
 func activityOf(reason string) activity {
 	switch row := reasons.Of(reason); {
-	case row.Class == reasons.NeedsUser, row.Scheduled:
+	case row.Class == reasons.NeedsUser, row.Scheduled: // A run does not wait for a scheduled time.
 		return blocked
 	case row.Secondary:
 		return waiting

@@ -77,9 +77,8 @@ func (o Options) checkFirstRun(ctx context.Context) error {
 	return o.checkNew(ctx)
 }
 
-// hold makes this run the cluster's holder. If the cluster is unreachable, it cannot confirm that this state is the
-// latest. The run then continues only if this state was the last holder and knows each node's running config, or with a
-// takeover.
+// hold makes this run the cluster's holder. An unreachable cluster cannot confirm that this state is the latest, so the
+// run then needs --take-over, unless this state was the last holder and knows each node's running config.
 func (r *run) hold(ctx context.Context) error {
 	standing := r.Share.Standing()
 
@@ -119,7 +118,7 @@ func (r *run) hold(ctx context.Context) error {
 	return nil
 }
 
-// remedyForOldState advises on an outdated state. After a CA rotation, a takeover would restore the revoked CA.
+// remedyForOldState returns advice for an outdated state. It omits --take-over if that would restore a revoked CA.
 func remedyForOldState(standing share.Standing) string {
 	if standing.OtherCA {
 		return "its Kubernetes CA has been rotated. Get the new secrets file from the computer that did so, and pass it with --secrets-file"
@@ -128,8 +127,7 @@ func remedyForOldState(standing share.Standing) string {
 	return "run the command on the computer that ran it last. If that is not possible and no other run is active, add --take-over"
 }
 
-// unknownConfigs returns, by host, the hashes of running configs that this state did not apply. It skips the Machines
-// for which considered is false.
+// unknownConfigs returns, by host, the config hashes that the considered Machines run and this state did not apply.
 func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, considered func(nodeops.State) bool) map[string]string {
 	if !r.State.Created {
 		return nil
@@ -185,6 +183,7 @@ func (r *run) announce(ctx context.Context, key string, content []byte) error {
 		return err
 	}
 
+	// A record on a TalosHost announces an install or a reset, after which this state must override the cluster's copy.
 	if strings.HasPrefix(key, local.KeyOf(infrastructurev1.GroupVersion.WithResource("taloshosts").GroupResource(), "", "")) {
 		return r.Share.Prevail()
 	}

@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// withSystemPods adds a waiting line if a new, not adopted cluster lacks only its system pods. After one timeout, no
-// later run waits again, because the pods may need something that the user installs later.
+// withSystemPods adds a waiting line if a new cluster, unless adopted, lacks only its system pods. It fails after the
+// timeout, and records that later runs must not wait, because the pods may need something that the user installs.
 func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progress) (progress, error) {
 	if !f.run.State.Starting || len(lines.pending()) > 0 {
 		return lines, nil

@@ -260,7 +260,7 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 		return nil, err
 	}
 
-	first, pruneLater := pruneStages(c.left)
+	first, pruneLater := pruneStages(c.removed)
 
 	return pruneLater, r.prune(ctx, first)
 }
@@ -336,14 +336,14 @@ func (r *run) isAboutEarlierRun(warning string) (earlier bool) {
 }
 
 func (r *run) noteUnpruned(c *changes) {
-	for _, entry := range c.left {
+	for _, entry := range c.removed {
 		if !r.Prune {
 			r.printf("Note: %s is no longer in %s, but stays in effect: add --prune to delete it\n", entry.Ref, entry.File)
 		}
 	}
 }
 
-// converge restarts the managers and follows the cluster. It first deletes the plan, which may predate the edits.
+// converge deletes the plan, which may predate the edits, restarts the managers, and calls follow with forever.
 func (r *run) converge(ctx context.Context, forever bool) error {
 	plan := disruption.NewConfigMap(r.Folder.Cluster, disruption.PlanName(r.Folder.Cluster.Name))
 	if err := errors.Join(r.server.StopManagers(), client.IgnoreNotFound(r.client.Delete(ctx, plan))); err != nil {

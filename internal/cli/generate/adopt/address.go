@@ -4,7 +4,6 @@ package adopt
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -74,6 +73,3 @@ func (model *Model) staticAddress(m *Member) string {
 
 	return candidates[0].String()
 }
-
-// placeholderAddress returns an address that no host has, and that differs for each number.
-func placeholderAddress(number int) string { return fmt.Sprintf("0.0.%d.%d", number/256, number%256) }

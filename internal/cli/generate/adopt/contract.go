@@ -10,6 +10,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -52,7 +53,7 @@ func (m *Member) fits(contract version.Contract) bool {
 // widestContracts returns, of the contracts that fit the node, those that fit the largest number of others.
 func (m *Member) widestContracts(others []*Member) []version.Contract {
 	counted := func(contract version.Contract) int {
-		return len(xslices.Filter(others, func(other *Member) bool { return other.fits(contract) }))
+		return lists.Count(others, func(other *Member) bool { return other.fits(contract) })
 	}
 
 	candidates := xslices.Filter(contractsUpTo(m.talos.Contract()), m.fits)
@@ -61,9 +62,8 @@ func (m *Member) widestContracts(others []*Member) []version.Contract {
 	return xslices.Filter(candidates, func(contract version.Contract) bool { return counted(contract) == most })
 }
 
-// closestContract returns the candidate that the config was most likely generated with: the one whose defaults need the
-// fewest changes. If none converts, it returns the newest that the node can read, with which the conversion and the
-// verification report the causes.
+// closestContract returns the candidate that the config was most likely generated with: the one that needs the fewest
+// changes. If none converts, it returns the node's newest contract, so that later steps report the errors.
 func (m *Member) closestContract(options Options, candidates []version.Contract) version.Contract {
 	best := m.talos.Contract()
 	fewest := -1

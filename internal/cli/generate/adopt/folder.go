@@ -99,7 +99,8 @@ func (model *Model) folder() (*Folder, error) {
 
 		if host.Spec.Address == "" {
 			folder.Incomplete = append(folder.Incomplete, m.Source)
-			host.Spec.Address = placeholderAddress(len(folder.Incomplete))
+			number := len(folder.Incomplete)
+			host.Spec.Address = fmt.Sprintf("0.0.%d.%d", number/256, number%256) // A distinct address that no real host has.
 			host.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
 			comment = incompleteComment
 		}

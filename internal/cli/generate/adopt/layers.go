@@ -167,6 +167,7 @@ func selecting(layer bootstrapv1.PatchLayer, label, value string) bootstrapv1.Ta
 	return spec
 }
 
+// takeShared removes and returns the settings that a group has in common. A single node keeps those specific to it.
 func (model *Model) takeShared(group []*Member) []setting {
 	return takeCommon(group, func(s setting) bool {
 		switch {

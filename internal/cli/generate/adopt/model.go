@@ -129,8 +129,8 @@ func (model *Model) nameMembers() {
 	}
 }
 
-// reduce converts each config, and takes the cluster's own values from the first control-plane node. The verification
-// finds nodes that disagree.
+// reduce converts each config to settings, and takes the cluster-wide values from the first control-plane node. The
+// later verification finds nodes that disagree with it.
 func (model *Model) reduce() error {
 	model.chooseContracts()
 

@@ -38,7 +38,7 @@ func (p *verifier) exemptErrors() {
 	}
 }
 
-// annotationFor returns the annotation that exempts a rule. Outage rules get accept, which still guards later changes.
+// annotationFor returns the annotation that exempts a rule. With accept, an outage rule still checks later changes.
 func annotationFor(rule rules.ID) string {
 	if rule.Severity() == rules.SeverityOutage {
 		return bootstrapv1.AcceptAnnotation

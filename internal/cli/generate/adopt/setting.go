@@ -92,8 +92,7 @@ type splitter struct {
 	settings []setting
 }
 
-// split adds a setting for each part of a document that nodes can share separately. It descends to the kind's
-// splitDepth, and into splitMaps.
+// split adds a setting for each part of a document that nodes can share, down to its splitDepth and into splitMaps.
 func (s *splitter) split(kind string, document map[string]any) {
 	var visit func(path []string, value any)
 

@@ -73,7 +73,7 @@ func (model *Model) useValues() {
 	}
 }
 
-// variants groups the host-specific settings, one of each node, that differ only in strings that can take a value.
+// variants groups the nodes' host-specific settings that are equal except for strings that could become host values.
 func (model *Model) variants() [][]variant {
 	var groups [][]variant
 

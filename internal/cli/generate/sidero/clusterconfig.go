@@ -29,7 +29,8 @@ type group struct {
 	fits bool
 }
 
-// planImages gives a TalosClusterConfig to each Cluster whose images fit one. Others keep their installers in patches.
+// planImages plans a TalosClusterConfig for each Cluster whose installer images one can specify, unless the Cluster has
+// one or shares an old config with another Cluster. The installer images of the others stay in their patches.
 func (c *conversion) planImages() {
 	var all []group
 

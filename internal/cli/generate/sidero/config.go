@@ -295,7 +295,7 @@ func (s surroundings) machine(o *object) machineconfig.Machine {
 // valuesSuffix follows the name of a patch in those of its Secret and ConfigMap.
 const valuesSuffix = "-values"
 
-// distinctName numbers the name of a patch if it is taken. Namespaces do not count, because an overlay can change them.
+// distinctName reserves and returns a patch name, numbered if it is taken in any namespace, as overlays change those.
 func (c *conversion) distinctName(o *object, preferred string) string {
 	owner := o.kind() + "/" + o.name()
 	name := preferred
@@ -312,7 +312,7 @@ func (c *conversion) distinctName(o *object, preferred string) string {
 	return name
 }
 
-// patchName appends the role unless the name has it, because a control plane and a template may have the same name.
+// patchName adds the role to owner unless it has it, because a control plane and a template may have the same name.
 func patchName(owner string, controlPlane bool) string {
 	switch {
 	case controlPlane && !strings.Contains(owner, "control"):

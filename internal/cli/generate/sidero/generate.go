@@ -29,8 +29,8 @@ import (
 
 const sampleHostname = "ichor-sample"
 
-// applyPatches builds the old config, without a hostname that spec.hostname supplies. The old provider sets that before
-// the patches until Talos 1.11, and after them since.
+// applyPatches sets t.patched to the config that the old provider would build, minus a hostname from spec.hostname.
+// That provider sets such a hostname before the patches up to Talos 1.11, and after them from 1.12.
 func (t *translation) applyPatches(spec *yaml.Node) error {
 	patches, err := patchesOf(spec)
 	if err != nil {
@@ -102,7 +102,8 @@ func (t *translation) extractClusterValues() error {
 	return errors.Join(errs...)
 }
 
-// resolveNetwork returns the base config's value if the patches agree with the Cluster, and else theirs with a warning.
+// resolveNetwork returns the value for a network field of the config: generated, the base config's placeholder, if the
+// patched value equals the Cluster's, and else the patched one, with a warning. preset is the field's default.
 func (t *translation) resolveNetwork(field string, patched, generated []string, preset string) []string {
 	// A JSON patch may have appended to the generated list, so only its placeholder becomes the Cluster's value.
 	ofCluster := cmp.Or(strings.Join(t.network(field), ","), preset)
@@ -126,7 +127,7 @@ func (t *translation) resolveNetwork(field string, patched, generated []string, 
 	return strings.Split(effective, ",")
 }
 
-// compareIdentity fails if a patch sets the name or endpoint unlike the Cluster. It only warns if either is unknown.
+// compareIdentity fails if the patched name or endpoint differs from the Cluster's. It only warns if either is unknown.
 func (t *translation) compareIdentity(field, patched, ofCluster, instead string) error {
 	switch {
 	case patched == ofCluster:

@@ -61,8 +61,7 @@ func (t *translation) factoryOf(o *object) *yaml.Node {
 	return nil
 }
 
-// imageOf returns the settings for the image of the old config, which are empty if it names none. It fails if
-// spec.talos cannot express them.
+// imageOf returns the spec.talos for the old config's image, if it has one. It fails if spec.talos cannot express that.
 func (t *translation) imageOf(o *object) (bootstrapv1.TalosSpec, error) {
 	if factory := t.factoryOf(o); factory != nil {
 		return factoryImage(factory, yamlsyntax.Text(o.config(), "/talosVersion"))

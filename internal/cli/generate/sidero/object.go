@@ -209,6 +209,7 @@ func (c *conversion) convertControlPlane(o *object, spec *yaml.Node) error {
 	return err
 }
 
+// initDiffers reports whether controlPlaneConfig.init has patches or data that its sibling controlplane does not share.
 func initDiffers(configs map[string]any) bool {
 	first, _ := configs["init"].(map[string]any)
 	others, _ := configs["controlplane"].(map[string]any)

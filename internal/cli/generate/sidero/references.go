@@ -15,10 +15,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-func groupOf(ref *yaml.Node) string {
-	return cmp.Or(yamlsyntax.Text(ref, "/apiVersion"), yamlsyntax.Text(ref, "/apiGroup"), yamlsyntax.Text(ref, "/group"))
-}
-
 // switchReferences points references and selectors at Ichor's kinds. It edits the text, so the rest keeps its bytes.
 func (c *conversion) switchReferences(o *object) string {
 	type edit struct {
@@ -29,7 +25,9 @@ func (c *conversion) switchReferences(o *object) string {
 	var edits []edit
 
 	visit(o.root, nil, func(node *yaml.Node, _ []string) {
-		api, old := successor(groupOf(node), yamlsyntax.Text(node, "/kind"))
+		group := cmp.Or(yamlsyntax.Text(node, "/apiVersion"), yamlsyntax.Text(node, "/apiGroup"), yamlsyntax.Text(node, "/group"))
+
+		api, old := successor(group, yamlsyntax.Text(node, "/kind"))
 		if !old {
 			return
 		}
@@ -66,8 +64,8 @@ func (c *conversion) warnOfSideroMetal(o *object) {
 	}
 }
 
-// nearest returns the matching object whose file is closest to that of another, because environments often repeat
-// names. If there is none, it returns an empty object.
+// nearest returns the matching object whose file path shares the longest prefix with to's, because environments often
+// repeat names. It skips other namespaces, and returns an empty object if none matches.
 func (c *conversion) nearest(to *object, matches func(*object) bool) *object {
 	best := &object{root: modern.Mapping()}
 	longest := -1

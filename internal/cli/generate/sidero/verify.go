@@ -115,9 +115,8 @@ func (t *translation) compare(rendered []byte) error {
 	return errors.Join(errs...)
 }
 
-// dependsOnVariable reports whether an error may disappear once the variables have their values. Until then, each
-// variable is replaced by a placeholder, or by a sample value in a field that Talos parses. The error may be due to
-// such a replacement if it quotes a placeholder, or concerns a field or document that contains a replacement.
+// dependsOnVariable reports whether a validation error may be due to a placeholder or sample that stands in for a
+// ${VARIABLE}: the error quotes a placeholder, or concerns a field or document that has such a stand-in.
 func (t *translation) dependsOnVariable(err *machineconfig.Error) bool {
 	putsPlaceholderInField := func(leaf merge.Leaf) bool {
 		return leaf.ID.String() == err.Document && merge.Within(leaf.Pointer, err.Field) && placeholder.MatchString(leaf.Value.Reveal())

@@ -21,8 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// checkObjects runs the webhooks' single-object validation. Errors inside patch documents are left to rendering, which
-// also names the affected machines.
+// checkObjects runs the webhooks' validation, but leaves patch documents to rendering, which also names the machines.
 func (fs *Findings) checkObjects() {
 	validateEach(fs, machineconfig.KindTalosClusterConfig, fs.set.TalosClusterConfigs, validation.TalosClusterConfig)
 	validateEach(fs, machineconfig.KindTalosConfigPatch, fs.set.TalosConfigPatches, validation.TalosConfigPatchTargets)
@@ -128,8 +127,13 @@ func (fs *Findings) warnUnusedStorage(subjects []*inventory.Subject, object *boo
 func (fs *Findings) warnUnusedPatch(subjects []*inventory.Subject, patch *bootstrapv1.TalosConfigPatch) {
 	ref := manifest.RefTo(machineconfig.KindTalosConfigPatch, patch)
 
+	namesPatch := func(r bootstrapv1.PatchReference) bool { return r.Name == patch.Name }
+	inPatchRefs := slices.ContainsFunc(subjects, func(s *inventory.Subject) bool {
+		return s.Ref.Namespace == patch.Namespace && slices.ContainsFunc(s.TalosConfig.Spec.PatchRefs, namesPatch)
+	})
+
 	switch {
-	case slices.ContainsFunc(subjects, func(s *inventory.Subject) bool { return refersTo(s, patch) }):
+	case inPatchRefs: // The patch is used.
 	case patch.Spec.ClusterName == "" && patch.Spec.ClusterSelector == nil:
 		fs.warn(ref, "spec", "", "has neither clusterName nor clusterSelector, and no TalosConfig in the input has it in spec.patchRefs: it applies to no machine")
 	case !selectsAnyMachine(subjects, patch.Namespace, patch.Spec.ClusterTargeting, patch.Spec.MachineTargeting, patch.Spec.Role):
@@ -137,19 +141,11 @@ func (fs *Findings) warnUnusedPatch(subjects []*inventory.Subject, patch *bootst
 	}
 }
 
-func refersTo(subject *inventory.Subject, patch *bootstrapv1.TalosConfigPatch) bool {
-	return subject.Ref.Namespace == patch.Namespace &&
-		slices.ContainsFunc(subject.TalosConfig.Spec.PatchRefs, func(ref bootstrapv1.PatchReference) bool { return ref.Name == patch.Name })
-}
-
 func (fs *Findings) targetsCluster(target bootstrapv1.ClusterTargeting, namespace string) bool {
-	return slices.ContainsFunc(fs.set.Clusters, func(cluster *clusterv1.Cluster) bool {
-		return targeting.Matches(target, namespace, cluster)
-	})
+	return slices.ContainsFunc(fs.set.Clusters, func(c *clusterv1.Cluster) bool { return targeting.Matches(target, namespace, c) })
 }
 
-// unknownClusterHint returns a message suffix, with a suggestion if possible, when clusterName matches no Cluster in
-// the input. Otherwise it returns "".
+// unknownClusterHint returns a message suffix if clusterName matches no Cluster in the input, and otherwise "".
 func (fs *Findings) unknownClusterHint(target bootstrapv1.ClusterTargeting, namespace string) string {
 	if target.ClusterName == "" || fs.targetsCluster(target, namespace) {
 		return ""

@@ -11,6 +11,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -169,10 +170,9 @@ func Summary(machines []MachineDiff) string {
 
 // CountChanges returns the number of machines that change, and the number that reboot.
 func CountChanges(machines []MachineDiff) (changed, reboots int) {
-	changed = len(xslices.Filter(machines, func(m MachineDiff) bool { return m.Effect != EffectUnchanged }))
-	reboots = len(xslices.Filter(machines, func(m MachineDiff) bool { return m.Reboot }))
+	changed = lists.Count(machines, func(m MachineDiff) bool { return m.Effect != EffectUnchanged })
 
-	return changed, reboots
+	return changed, lists.Count(machines, func(m MachineDiff) bool { return m.Reboot })
 }
 
 // GroupDiffs groups the machines that have the same effect, changes and notes. The groups are in EffectOrder.

@@ -77,7 +77,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	return side, errors.Join(maskErr, settingsErr, err)
 }
 
-// diffFrom reports what the controller would do to bring a node to this state. previous has the old values to print.
+// diffFrom returns what the controller would do to bring the running node to s. previous supplies the old values.
 func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous configchange.Config) MachineDiff {
 	running.Input = s.input
 	running.InputErr = s.renderErr

@@ -82,8 +82,7 @@ type Side struct {
 	ServedWorkers func(deployment manifest.Ref) []inplace.Worker
 }
 
-// CompareFiles compares two sets of objects, assuming that the nodes run the earlier one. complete is false if the
-// sides have only some of their machines.
+// CompareFiles compares two sets of objects, as if the nodes ran before. complete is false if the sides omit machines.
 func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c := &fileComparison{before: newFileSide(before.Findings, before.Subjects, complete), after: newFileSide(after.Findings, after.Subjects, complete)}
 	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
@@ -100,7 +99,7 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	return diffs
 }
 
-// keepEndpoints undoes an edit of an infrastructure cluster's endpoint and warns, as Cluster API copies it only once.
+// keepEndpoints warns of an edited infrastructure endpoint and ignores the edit, as Cluster API copies it only once.
 func (c *fileComparison) keepEndpoints() {
 	for _, cluster := range c.after.set.Clusters {
 		source := c.after.set.ResolutionOf(cluster).EndpointFrom
@@ -115,8 +114,8 @@ func (c *fileComparison) keepEndpoints() {
 	}
 }
 
-// machines compares the machines of the earlier and the new files. A pair needs the same owner too, because a Machine
-// cannot move to another one. complete also reports edited templates that none of the compared machines uses.
+// machines pairs the machines of the earlier and the new files, by name and owner since no Machine changes its owner,
+// and compares them. With complete, it also reports edited templates that no compared machine uses.
 func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, complete bool) []MachineDiff {
 	var compared []*inventory.Subject
 

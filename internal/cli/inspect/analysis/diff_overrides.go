@@ -41,7 +41,7 @@ func (m *MachineDiff) noteOverriddenEdits(before, after *machineconfig.Provenanc
 	}
 }
 
-// hasSetting reports whether the same object gives the same value to the same field.
+// hasSetting reports whether provenance has setting, with the same source and value, at the field of the leaf at.
 func hasSetting(provenance *machineconfig.Provenance, at machineconfig.Leaf, setting machineconfig.Setting) bool {
 	same := func(other machineconfig.Setting) bool {
 		return other.Source.Name == setting.Source.Name && other.Value.Reveal() == setting.Value.Reveal()

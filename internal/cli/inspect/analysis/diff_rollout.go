@@ -53,7 +53,8 @@ func (c *fileComparison) contractOfNew(subject *inventory.Subject, before diffSi
 	return contract.String()
 }
 
-// forNewMachine adapts a forecast to a replacement Machine. It keeps only the problems that would stop it from joining.
+// forNewMachine adapts a forecast to a replacement Machine, by dropping the problems that concern only a running node.
+// A changed cluster identity or an unsupported etcd upgrade would stop the new Machine too, so those stay.
 func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Forecast {
 	from, _ := version.ParseTalos(running.Node.Version)
 	to, _ := version.ParseTalos(forecast.Target.Version)
@@ -86,7 +87,7 @@ func (c *fileComparison) addRollout(diff *MachineDiff, r groupRollout, old, subj
 	switch {
 	case r.treatment == controlplane.Stuck:
 		diff.raise(EffectImpossible)
-	case diff.Effect == EffectImpossible:
+	case diff.Effect == EffectImpossible: // A rejected edit starts no rollout.
 	case r.treatment == controlplane.OnDelete:
 		diff.raise(EffectNewMachinesOnly, "no Machine is replaced until you delete it, so only new ones get "+cause)
 	case r.treatment == controlplane.Replace:

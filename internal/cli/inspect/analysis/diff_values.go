@@ -77,7 +77,8 @@ func yamlLines(value any) []string {
 	return strings.Split(strings.TrimSuffix(string(encoded), "\n"), "\n")
 }
 
-// WithoutApplied drops the changes that a node already runs, as after an automatic revert. node is its live diff.
+// WithoutApplied drops the changes that a node already runs, as after an automatic revert, and lowers the effect to
+// that of the remaining ones. node is the machine's result of CompareWithNodes.
 func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
 	remaining := slices.DeleteFunc(slices.Clone(m.Changes), func(change FieldDiff) bool {
 		value, differs := node.running[change.Path]

@@ -103,8 +103,7 @@ type Origin struct {
 	Location *manifest.Location `json:"location,omitempty"`
 }
 
-// String formats the origin, for example "Pool layer, TalosConfigPatch default/gpu spec.documents[0] (gpu.yaml:12)" or
-// "Base layer, Talos v1.14 defaults".
+// String formats the origin, such as "Pool layer, TalosConfigPatch default/gpu spec.documents[0] (gpu.yaml:12)".
 func (o Origin) String() string {
 	if o.Kind == machineconfig.KindTalos {
 		return fmt.Sprintf("%s layer, %s %s %s", o.Layer, o.Kind, o.Name, o.Path)

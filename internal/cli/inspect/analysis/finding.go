@@ -8,10 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/siderolabs/gen/xslices"
-
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -179,8 +178,7 @@ func (fs *Findings) AddRender(subject *inventory.Subject, err error) {
 	}
 }
 
-// alreadyReported reports whether single-object validation already found an error in the same field, possibly with a
-// different message.
+// alreadyReported reports whether checkObjects has found an error in the same field, perhaps with another message.
 func (fs *Findings) alreadyReported(finding *Finding) bool {
 	return finding.Field != "" && slices.ContainsFunc(fs.all, func(each *Finding) bool {
 		return each.Severity == SeverityError && len(each.Machines) == 0 &&
@@ -244,7 +242,7 @@ func (fs *Findings) addUnfilledVariables(patch *machineconfig.Patch) {
 
 // Count returns the number of findings with the severity.
 func (fs *Findings) Count(severity Severity) int {
-	return len(xslices.Filter(fs.all, func(each *Finding) bool { return each.Severity == severity }))
+	return lists.Count(fs.all, func(each *Finding) bool { return each.Severity == severity })
 }
 
 func (fs *Findings) warn(ref manifest.Ref, path, machine, format string, args ...any) {
@@ -254,10 +252,7 @@ func (fs *Findings) warn(ref manifest.Ref, path, machine, format string, args ..
 // AddWarnings adds the warnings of a rendered config.
 func (fs *Findings) AddWarnings(subject *inventory.Subject, rendered inventory.Result) {
 	for _, warning := range rendered.Warnings {
-		var warned machineconfig.Warned
-		if i := slices.IndexFunc(rendered.Warned, func(each machineconfig.Warned) bool { return each.Text == warning }); i >= 0 {
-			warned = rendered.Warned[i]
-		}
+		warned := lists.First(rendered.Warned, func(each machineconfig.Warned) bool { return each.Text == warning })
 
 		fs.addAcceptable(subject, rendered, warned, Finding{Message: warning})
 	}

@@ -84,7 +84,7 @@ func newLeaves(change configchange.Change, before configchange.Config, provenanc
 	})
 }
 
-// hasScalar reports whether a decoded YAML value contains text at any depth. An edit can move the items of a list.
+// hasScalar reports whether a decoded YAML value contains text, at any position since an edit can reorder a list.
 func hasScalar(value any, text string) bool {
 	switch value := value.(type) {
 	case map[string]any:

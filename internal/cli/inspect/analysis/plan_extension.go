@@ -22,7 +22,7 @@ import (
 )
 
 // ExtensionWarning names the MachineDeployments that an upgrade would replace only because the runtime extension does
-// not serve them, or returns "". The manager cannot tell, because it may read neither ExtensionConfigs nor Namespaces.
+// not serve them, or returns "". The manager cannot check this: it may not read ExtensionConfigs or Namespaces.
 func ExtensionWarning(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) string {
 	const unknown = "Cannot check whether a Kubernetes upgrade would replace the workers: %v"
 

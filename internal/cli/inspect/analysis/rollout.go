@@ -73,6 +73,7 @@ func templateChanges(old, subject *inventory.Subject) (causes []string) {
 	return causes
 }
 
+// hasNewRolloutAfter reports whether spec.rollout.after has moved to a later time, which triggers a rollout then.
 func hasNewRolloutAfter(old, subject *inventory.Subject) bool {
 	after := subject.RolloutAfter.Time
 

@@ -59,8 +59,8 @@ func (r ValidateResult) ErrorMessages() []string {
 	return xslices.Map(errs, (*Finding).String)
 }
 
-// Validate runs admission's checks on every object, and renders and checks every machine's config. What blocks only new
-// machines is an error in a live set, as in the controller, and a warning in files, which do not show what nodes run.
+// Validate runs admission's checks on every object, and renders and checks every machine's config. A problem that
+// blocks only new machines is an error in a live set, but a warning in files, which do not show what nodes run.
 func Validate(set *manifest.Set, notes Notes) ValidateResult {
 	found := &Findings{set: set}
 	found.AddProblems()
@@ -133,8 +133,7 @@ func (fs *Findings) AddUnchecked(subjects []*inventory.Subject, note func(messag
 	}
 }
 
-// controlPlaneGroup returns the API group of a Cluster's control plane. Another provider's ClusterClass is not
-// expanded, so only the class has it.
+// controlPlaneGroup returns the API group of a Cluster's control plane, from its ClusterClass if the set has that.
 func controlPlaneGroup(set *manifest.Set, cluster *clusterv1.Cluster) string {
 	key := cluster.GetClassKey()
 	if class := manifest.Find(set.ClusterClasses, key.Namespace, key.Name); class != nil {

@@ -56,7 +56,7 @@ func (c *Checker) Add(rendered []byte, images []string) error {
 		return err
 	}
 
-	settings := registriesOf(config)
+	settings := Registries{registries.Of(config.Documents()), config.TrustedRoots().ExtraTrustedRootCertificates()}
 
 	if c.queued == nil {
 		c.queued = map[string]bool{}
@@ -201,6 +201,7 @@ type atEndpoint struct {
 	next     http.RoundTripper
 }
 
+// RoundTrip gives a request to the mirror its scheme, and redirects the probe of /v2/ to the mirror's API root.
 func (t atEndpoint) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.URL.Host != t.endpoint.Host {
 		return t.next.RoundTrip(request)

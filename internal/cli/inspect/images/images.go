@@ -75,8 +75,12 @@ func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, mach
 	l.addDefaults(left, cmp.Or(talos.BootVersion, talos.Version))
 
 	if c.Machine().Type().IsControlPlane() {
-		l.addControlPlane(c)
+		l.Images.Insert(machineconfig.ComponentImages(c.K8sProxyConfig())...)
 		l.addManifests(c)
+
+		if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
+			l.Images.Insert(machineconfig.CoreDNSImage(c))
+		}
 	}
 
 	l.Images.Delete("")
@@ -116,14 +120,6 @@ func (l List) addDefaults(images []version.Image, release string) {
 		} else {
 			l.Unknown.Insert(Unknown{image, release})
 		}
-	}
-}
-
-func (l List) addControlPlane(c config.Provider) {
-	l.Images.Insert(machineconfig.ComponentImages(c.K8sProxyConfig())...)
-
-	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
-		l.Images.Insert(machineconfig.CoreDNSImage(c))
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/siderolabs/talos/pkg/machinery/config"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/registries"
 )
@@ -18,10 +17,6 @@ type Registries struct {
 	registries.Settings
 
 	extraRoots []string
-}
-
-func registriesOf(c config.Provider) Registries {
-	return Registries{registries.Of(c.Documents()), c.TrustedRoots().ExtraTrustedRootCertificates()}
 }
 
 // endpoints returns the mirrors of a registry host. Without any, it returns the host itself, but only if that is

@@ -3,6 +3,7 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -128,9 +129,7 @@ func (r *Rules) add(root fs.FS, path string) error {
 
 // Kinds returns the loaded kinds, sorted.
 func (r *Rules) Kinds() []schema.GroupVersionKind {
-	return slices.SortedFunc(maps.Keys(r.kinds), func(a, b schema.GroupVersionKind) int {
-		return strings.Compare(a.String(), b.String())
-	})
+	return slices.SortedFunc(maps.Keys(r.kinds), func(a, b schema.GroupVersionKind) int { return cmp.Compare(a.String(), b.String()) })
 }
 
 // Schema returns the schema of a kind, or nil. It must not be modified.
@@ -142,9 +141,8 @@ func (r *Rules) Schema(gvk schema.GroupVersionKind) *apiextensions.JSONSchemaPro
 	return nil
 }
 
-// Check returns every reason why the API server would reject creating the object. Unknown fields are errors, as with
-// kubectl. It does not modify the object, and ignores status, which creation drops. An error means that the CRD is
-// missing or invalid.
+// Check returns every reason why the API server would reject creating the object, including unknown fields. It ignores
+// status, which creation drops, and modifies nothing. An error means that the CRD is missing or invalid.
 func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	u := &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}
 	delete(u.Object, "status")

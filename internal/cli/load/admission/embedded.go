@@ -12,8 +12,7 @@ import (
 	infrastructurecrd "github.com/maesh-dev/ichor/config/infrastructure/crd"
 )
 
-// Embedded returns the rules of the embedded CRDs. It compiles them once, because that is expensive. They cannot be
-// invalid in a binary whose tests pass.
+// Embedded returns the rules of the embedded CRDs, which tests have validated. It compiles them once, as that is slow.
 var Embedded = sync.OnceValue(func() *Rules {
 	rules, err := Load(bootstrapcrd.Bases(), controlplanecrd.Bases(), infrastructurecrd.Bases())
 	utilruntime.Must(err)

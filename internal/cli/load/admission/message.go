@@ -50,8 +50,7 @@ func withFieldDescription(root *structuralschema.Structural, err *field.Error, m
 // document matches the path of a whole Talos document, whose only schema limit is the number of fields set.
 var document = regexp.MustCompile(`^spec\.documents\[\d+\]$`)
 
-// describe formats an error without its value, which may be a misplaced password. Enum errors are the exception,
-// because the value is helpful there and unlikely to be secret.
+// describe formats an error without its value, which may be a misplaced password, unless the field is an enum.
 func describe(err *field.Error, object map[string]any) string {
 	detail := strings.TrimPrefix(err.Detail, err.Field+" in body ")
 

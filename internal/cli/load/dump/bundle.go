@@ -72,10 +72,8 @@ func (l *loader) readErrorLog(log io.Reader) error {
 	return lines.Err()
 }
 
-// clearNulls resets fields with the string "null", which a support bundle writes for both an empty string and null.
-//
-// It applies to all input, because a single file of a bundle has no mark of its origin. Elements of lists stay, because
-// they are tags, which cannot be empty.
+// clearNulls resets fields with the string "null", which a support bundle writes for both an empty string and null. It
+// runs on all input, as a bundle's files have no mark of their origin. List items stay: they are non-empty tags.
 func clearNulls(value any) {
 	switch value := value.(type) {
 	case map[string]any:

@@ -94,7 +94,8 @@ func (d *document) addObject(object *unstructured.Unstructured) error {
 	return d.add(object)
 }
 
-// finish handles a parsed document, from which the already added list items are missing. It is an object or a list.
+// finish adds a parsed document: an object, or a list without the items that were already added. If a file does not
+// start with a Kubernetes object, it returns errUnrelated, unless the apiVersion shows a damaged Longhorn object.
 func (d *document) finish(value any) error {
 	object := asObject(value)
 	_, isList := object.Object[itemsKey]

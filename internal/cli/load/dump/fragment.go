@@ -27,11 +27,6 @@ type fragment struct {
 
 func (f *fragment) empty() bool { return len(f.lines) == 0 }
 
-func (f *fragment) reset() {
-	f.text = f.text[:0]
-	f.lines = f.lines[:0]
-}
-
 func (f *fragment) readLine(s *stream) (err error) {
 	f.lines = append(f.lines, s.line)
 	f.text, err = s.appendLine(f.text)
@@ -84,7 +79,7 @@ func hasAnchor(node *yamlv4.Node) bool {
 	return node.Anchor != "" || slices.ContainsFunc(node.Content, hasAnchor)
 }
 
-// explain returns an error with the line of a syntax problem. It replaces the parser's, which can quote a Secret.
+// explain returns an error with the line of a syntax problem, to replace the parser's error, which can quote a Secret.
 func (f *fragment) explain() error {
 	err := yamlv4.Unmarshal(f.text, &yamlv4.Node{})
 	if err == nil {

@@ -63,6 +63,7 @@ func decode(r io.Reader, add addFunc) error {
 	}
 }
 
+// skipToDocument skips byte order marks, document markers, directives, comments and blank lines.
 func (s *stream) skipToDocument() error {
 	for {
 		line, err := s.peekLine()
@@ -92,7 +93,11 @@ func (s *stream) peekLine() ([]byte, error) {
 		return nil, err
 	}
 
-	return data[:lineLength(data)], nil
+	if i := bytes.IndexAny(data, "\r\n"); i >= 0 {
+		return data[:i], nil
+	}
+
+	return data, nil
 }
 
 // appendLine consumes a line and appends it to text, with a line feed.
@@ -128,14 +133,6 @@ func (s *stream) skipByte(b byte) {
 	if next, _ := s.in.Peek(1); len(next) == 1 && next[0] == b {
 		s.skip(1)
 	}
-}
-
-func lineLength(data []byte) int {
-	if i := bytes.IndexAny(data, "\r\n"); i >= 0 {
-		return i
-	}
-
-	return len(data)
 }
 
 func isBlankOrComment(line []byte) bool {

@@ -94,6 +94,7 @@ func (r *yamlReader) route(line []byte) (*fragment, error) {
 	return &r.rest, r.addItem()
 }
 
+// isOpening reports whether an appended document could start with key: apiVersion, kind, or this one's first key.
 func (r *yamlReader) isOpening(key string) bool {
 	isFirst := key != "" && len(r.openingKeys) == 0
 
@@ -110,7 +111,7 @@ func (r *yamlReader) addItem() error {
 		return err
 	}
 
-	r.item.reset()
+	r.item = fragment{text: r.item.text[:0], lines: r.item.lines[:0]} // Reuse the buffers.
 
 	return r.document.addItems(items)
 }

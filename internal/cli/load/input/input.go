@@ -45,8 +45,7 @@ type Options struct {
 // HasFiles reports whether the objects come from files instead of the Connection.
 func (o *Options) HasFiles() bool { return len(o.Files)+len(o.Kustomizations) > 0 }
 
-// Load reads the files, or the live cluster if there are none. It returns an error only for unreadable input; invalid
-// objects are recorded in the set.
+// Load reads the files, or else the live cluster. Only unreadable input is an error: the set records invalid objects.
 func (o *Options) Load(ctx context.Context) (*manifest.Set, error) {
 	if !o.HasFiles() {
 		c, namespace, err := o.Connection.Connect()
@@ -157,8 +156,7 @@ func (o *Options) SelectEarlier(ctx context.Context, from []string) (*analysis.F
 	return found, subjects, nil
 }
 
-// subject returns the named machine. It reports unresolved references only if the machine is not found, because they
-// may be the cause.
+// subject returns the named machine. If there is none, it prints the unresolved references, which may be the cause.
 func (o *Options) subject(set *manifest.Set, name string) (*inventory.Subject, error) {
 	missing := analysis.NewFindings(set)
 	missing.AddProblems()

@@ -78,15 +78,11 @@ func membersOf(set *manifest.Set, cluster *clusterv1.Cluster) []inputs.Member {
 	var members []inputs.Member
 
 	for _, machine := range set.Machines {
-		if isIn(cluster, machine) {
+		if machine.Namespace == cluster.Namespace && machine.Spec.ClusterName == cluster.Name {
 			config := manifest.Find(set.TalosConfigs, machine.Namespace, machine.Spec.Bootstrap.ConfigRef.Name)
 			members = append(members, inputs.Member{Machine: machine, TalosConfig: cmp.Or(config, &bootstrapv1.TalosConfig{})})
 		}
 	}
 
 	return members
-}
-
-func isIn(cluster *clusterv1.Cluster, machine *clusterv1.Machine) bool {
-	return machine.Namespace == cluster.Namespace && machine.Spec.ClusterName == cluster.Name
 }

@@ -24,8 +24,7 @@ type Renderer struct {
 	// Samples supplies what a controller assigns later: the endpoint and IPAM addresses. Result.Samples lists them.
 	Samples bool
 
-	// AllowMissing implies Samples, and allows placeholders for objects that manifests often lack, such as Secrets.
-	// Result.Missing lists them.
+	// AllowMissing implies Samples, and allows placeholders for absent objects such as Secrets. Result.Missing lists them.
 	AllowMissing bool
 
 	// Stored treats files as objects that a cluster has already accepted.

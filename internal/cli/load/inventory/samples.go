@@ -28,9 +28,8 @@ type Sample struct {
 // maxMixedClaims is how many of a machine's address claims can differ in their IP family.
 const maxMixedClaims = 4
 
-// Render renders the config of one machine. provenance records the source of each value. With Samples or AllowMissing,
-// example values stand in for an endpoint and addresses that are not assigned yet. machineconfig.Errors splits the
-// error.
+// Render renders the config of one machine, and with provenance the source of each value. With Samples or AllowMissing,
+// examples stand in for an unassigned endpoint and addresses. machineconfig.Errors splits the error.
 func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	if !r.Samples && !r.AllowMissing {
 		return r.render(subject, provenance)
@@ -58,8 +57,8 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	return result, err
 }
 
-// sampleEndpoint replaces the subject's Cluster with a copy that has a sample endpoint, if an infrastructure provider
-// has yet to set one, and returns that sample. With allowMissing, it needs no provider.
+// sampleEndpoint replaces the subject's Cluster with a copy that has a sample endpoint, and returns that sample, if an
+// infrastructure provider has yet to set one. With allowMissing, it does so even if the Cluster names no provider.
 func (s *Subject) sampleEndpoint(allowMissing bool) []Sample {
 	endpoint := s.Cluster.Spec.ControlPlaneEndpoint
 

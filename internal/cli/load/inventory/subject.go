@@ -354,8 +354,7 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 }
 
 // Matches reports whether a command-line name selects the subject. It accepts the name of the machine or its owner,
-// optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1". A
-// generated name matches without its suffix too.
+// even without a generated suffix, after an optional kind or namespace: "MachineDeployment/workers", "default/w1".
 func (s *Subject) Matches(name string) bool {
 	if prefix, rest, ok := strings.Cut(name, "/"); ok {
 		name = rest
@@ -412,8 +411,8 @@ func inTemplate(path string) string {
 	return "spec.template." + path
 }
 
-// versionOf returns a Machine's Kubernetes version, or its TalosControlPlane's if it has none. The latter also wins for
-// an adopted cluster's control-plane Machines in files, because those are applied once and never updated.
+// versionOf returns a Machine's Kubernetes version, or else its TalosControlPlane's. In files, the control-plane
+// Machines of an adopted cluster always get the latter, because their manifests are never updated.
 func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
 	cluster := manifest.Find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
 	if cluster == nil {

@@ -28,8 +28,7 @@ type Builder struct {
 // building protects the OpenAPI schema, which kustomize keeps in a global variable.
 var building sync.Mutex
 
-// Build returns the objects of a directory's kustomization as a YAML stream. An error never has kustomize's message,
-// which quotes patches and the literals of Secrets.
+// Build returns a kustomization's objects as YAML. Its errors omit kustomize's message, which can quote Secrets.
 func (b Builder) Build(directory string) ([]byte, error) {
 	if In(directory) == "" {
 		return nil, errors.New("it is not a local directory with a kustomization.yaml")

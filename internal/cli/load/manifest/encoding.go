@@ -13,7 +13,7 @@ import (
 
 // normalize converts content to UTF-8 without a byte order mark and with line feeds, so that it can be split by lines.
 func normalize(data []byte) []byte {
-	// UTF-16 with an odd length is damaged, which the parser reports.
+	// Decode UTF-16 only if the length is even. Otherwise it is damaged, which the parser reports.
 	if decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data); err == nil && len(data)%2 == 0 {
 		data = decoded
 	}

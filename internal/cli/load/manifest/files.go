@@ -151,8 +151,7 @@ func (f Files) read() ([]file, error) {
 // maxFile limits the size of one file. No real manifest is larger, and parsing needs many times as much memory.
 const maxFile = 64 << 20
 
-// Read returns the content of a file, or of standard input if name is Stdin. It returns an UnreadableError if reading
-// fails or the input is too large.
+// Read returns the content of a file of limited size, or of stdin if name is Stdin. Every error is an UnreadableError.
 func Read(name string, stdin io.Reader) ([]byte, error) {
 	shown := DisplayName(name)
 	source := stdin

@@ -85,7 +85,7 @@ func wrongReferences(object *Object, path string, value any, ichorKinds []schema
 	return problems
 }
 
-// apiOf returns Ichor's API for a kind or its list, and whether the kind has another group by mistake.
+// apiOf returns Ichor's API for a kind or its list, and whether written has another group, except Sidero's.
 func apiOf(written schema.GroupKind, ichorKinds []schema.GroupVersionKind) (api schema.GroupVersion, wrong bool) {
 	written.Kind = strings.TrimSuffix(written.Kind, "List")
 

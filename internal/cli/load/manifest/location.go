@@ -31,8 +31,7 @@ func (l Location) String() string {
 	return fmt.Sprintf("%s:%d: document %d", l.File, l.Line, l.Document)
 }
 
-// lineOf returns the line of a field such as "spec.documents[0].hostnameConfig.auto" or, if it is missing, of its
-// closest existing ancestor.
+// lineOf returns the line of a field such as "spec.documents[0].kind", or else of its closest existing ancestor.
 func lineOf(node *yaml.Node, path string) int {
 	line := node.Line
 

@@ -143,8 +143,8 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 	return node, data, nil
 }
 
-// decodeUnpadded is a faster decode: it skips the leading newlines that align line numbers with the file, and shifts
-// the nodes instead. After an error, it decodes with them, so that the message has the right line.
+// decodeUnpadded is decode, made faster by skipping the newlines with which d.Data is padded, and adding their number
+// to each node's line. After an error, it decodes the padded data, so that the message has the right line.
 func (d Document) decodeUnpadded() (*yaml.Node, []byte, error) {
 	padding := d.Line - 1
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 	"github.com/maesh-dev/ichor/internal/cli/load/topology"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
@@ -35,13 +36,9 @@ func (s *Set) ResolutionOf(cluster *clusterv1.Cluster) Resolution {
 
 // Referenced finds an object of any kind that was read or generated, or returns nil.
 func (s *Set) Referenced(kind schema.GroupKind, namespace, name string) *Object {
-	for _, object := range slices.Concat(s.all, s.generated) {
-		if object.GVK.GroupKind() == kind && object.Namespace == namespace && object.Name == name {
-			return object
-		}
-	}
-
-	return nil
+	return lists.First(slices.Concat(s.all, s.generated), func(object *Object) bool {
+		return object.GVK.GroupKind() == kind && object.Namespace == namespace && object.Name == name
+	})
 }
 
 // resolve adds to each Cluster what Cluster API's controllers would: the objects of its topology, and its endpoint.

@@ -130,9 +130,8 @@ func (s *Set) Failed() bool {
 	return slices.ContainsFunc(s.Problems, func(problem Problem) bool { return !problem.Warning })
 }
 
-// Load reads the files into a Set, using namespace for objects without one. Invalid objects are recorded in
-// Set.Problems. Files of Secrets that are encrypted with SOPS are decrypted in memory, if sops can.
-// The error joins an UnreadableError for each input that could not be read.
+// Load reads the files into a Set, with namespace as the default, and decrypts Secrets in memory if sops can. Invalid
+// objects are recorded in Set.Problems. The error joins an UnreadableError for each unreadable input.
 func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 	inputs, err := files.read()
 	built, buildErr := files.build()
@@ -290,7 +289,8 @@ var kinds = map[schema.GroupVersionKind]kind{
 	corev1.SchemeGroupVersion.WithKind("ConfigMap"):                    kindIn(false, func(s *Set) *[]*corev1.ConfigMap { return &s.ConfigMaps }),
 }
 
-// decode converts the object to its Go type. It keeps the decoder's message only if that cannot contain a secret.
+// decode converts the object to its Go type and adds it to the set, or records a problem. With strict, an unknown field
+// is an error. It drops the decoder's message about a Secret, which could quote a value.
 func (s *Set) decode(object *Object, strict bool) {
 	k, _ := kindOf(object.GVK)
 	into := k.empty()

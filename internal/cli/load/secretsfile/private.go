@@ -25,8 +25,7 @@ func Check(name string) error {
 	}
 }
 
-// WriteOnce is WritePrivate for a file that Git must ignore. It returns an error if the file exists with different
-// content, which may be the only copy. Rewriting identical content is allowed.
+// WriteOnce is WritePrivate for a file that Git must ignore. It never replaces other content, which may have no copy.
 func WriteOnce(name string, data []byte) error {
 	switch present, err := os.ReadFile(name); {
 	case errors.Is(err, fs.ErrNotExist):

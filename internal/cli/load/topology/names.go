@@ -56,7 +56,7 @@ func (n *naming) rename(object client.Object, identity string) {
 	n.pairs = append(n.pairs, name, name[:len(name)-len(SampleSuffix)]+digest[:len(SampleSuffix)])
 }
 
-// add records a generated object. Cluster API ends a name that it had to shorten randomly, so such a name is replaced.
+// add records a generated object, and renames it if Cluster API has truncated its name, which adds a random suffix.
 func (n *naming) add(object client.Object, group string) {
 	if len(object.GetName()) == validation.DNS1123LabelMaxLength {
 		n.rename(object, group)

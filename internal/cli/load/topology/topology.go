@@ -54,8 +54,7 @@ type expansion struct {
 	lacksIchorTemplate bool
 }
 
-// Expand resolves a Cluster's topology with the variables and inline patches of its class. It generates nothing for a
-// class that does not use Ichor.
+// Expand resolves a Cluster's topology with the variables and inline patches of its class, if that class uses Ichor.
 func Expand(cluster *clusterv1.Cluster, class *clusterv1.ClusterClass, lookup Lookup) Result {
 	usesIchor := slices.ContainsFunc(configTemplates(class), func(ref clusterv1.ClusterClassTemplateReference) bool { return isIchorAPI(ref.APIVersion) })
 	if !usesIchor {

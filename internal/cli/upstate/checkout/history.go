@@ -65,8 +65,8 @@ func (h *History) Differing(f Folder) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return h.Objects[name].Applied == f.Digests[name] })
 }
 
-// Compare returns the applied edits that a folder lacks: Undone if applying it would revert them, and Conflicting if
-// that cannot be told. git is how the folder's Git history relates to the last applied folder.
+// Compare returns the objects whose applied edits a folder lacks: as Undone if the folder is older, or as Conflicting
+// if the order is unknown. git is how the folder's Git history relates to the last applied folder.
 func (h *History) Compare(f Folder, git Relation) Missing {
 	var reverted, unseen []string
 
@@ -81,8 +81,8 @@ func (h *History) Compare(f Folder, git Relation) Missing {
 		}
 	}
 
-	leftItsBranch := git == Lacks && h.Origin.Committed
-	hadLastEdit := slices.Contains(h.SeenBy, f.ID) && !leftItsBranch
+	switchedBranch := git == Lacks && h.Origin.Committed
+	hadLastEdit := slices.Contains(h.SeenBy, f.ID) && !switchedBranch
 
 	switch {
 	case git == Precedes:

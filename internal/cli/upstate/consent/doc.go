@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package consent names what destroys data or interrupts a node, and keeps the controllers from doing any of it that
-// the user has not accepted.
+// Package consent names what destroys data or interrupts a node, and blocks controllers until the user accepts it.
 //
 // Each controller stores a record before it erases, resets or reboots anything, and acts only if that succeeds. The
 // Guard is an admission webhook for those writes, and for the deletion of Machines. It therefore also binds Cluster

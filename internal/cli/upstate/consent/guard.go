@@ -44,7 +44,7 @@ func (g *Guard) Wanted() Set {
 	return maps.Clone(g.wanted)
 }
 
-// Admits reports whether the user has accepted what a write disrupts, and adds the rest to Wanted. nil after deletes.
+// Admits reports whether all that a write disrupts is accepted, and adds the rest to Wanted. after is nil for a delete.
 func (g *Guard) Admits(before, after runtime.Object) bool {
 	needed := g.needs(before, after)
 

@@ -73,9 +73,8 @@ func (c Components) path(name string) string { return filepath.Join(string(c), n
 
 // binary returns how to run a component: with a low GOGC unless the user sets one, and the proxy and CA variables.
 func (c Components) binary(name string, args ...string) management.Binary {
-	// Keep the heaps small, because the computer has other work too. The API server would then spend a third of its start
-	// collecting garbage, so it gets more room. It gets no memory limit: its heap grows during a rollout, and near a limit
-	// it would collect nonstop.
+	// Keep the heaps small, since the computer has other work. With 20, the API server would spend a third of its start
+	// collecting garbage. It gets no memory limit: its heap grows in a rollout, and it would then collect nonstop.
 	binary := management.Binary{Path: c.path(name), Args: args, Env: []string{"GOGC=20"}}
 	if name == management.APIServer {
 		binary.Env = []string{"GOGC=50"}

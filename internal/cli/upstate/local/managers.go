@@ -123,8 +123,7 @@ func (s *Server) flagsOf(p provider) []string {
 	}[p]
 }
 
-// install points the webhooks and the runtime extension to this run's ports and CA, and starts the garbage collector.
-// It acts only once.
+// install starts the garbage collector, and points the webhooks and runtime extension to this run's ports and CA, once.
 func (s *Server) install(ctx context.Context) (err error) {
 	if s.installations != nil {
 		return nil

@@ -159,8 +159,8 @@ func (s *State) parse(content []byte, source string) (r Record, err error) {
 	}
 }
 
-// AppliedHistory returns History or, for a state that an earlier release wrote without one, a history of the applied
-// objects. The stored History stays empty then, which shows that the state cannot tell the age of a folder.
+// AppliedHistory returns History. If an earlier release wrote the state without one, it derives one from the applied
+// objects, but leaves r.History empty, as the sign that the state cannot tell the age of a folder.
 func (r *Record) AppliedHistory() checkout.History {
 	history := r.History
 	if history.Edits == 0 {

@@ -310,7 +310,7 @@ func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archi
 	return !running && s.position.Version.Number == 0
 }
 
-// admit makes this state the holder in a record, unless that has another manager or a newer state.
+// admit makes self the holder in a record, or returns a HeldError if the record has another manager or a newer state.
 func (s *Session) admit(record *workload.Holding, self holder.Manager) error {
 	self.ID = cmp.Or(self.ID, s.position.Manager)
 	neverShared := record.ID == self.ID && record.Run.Number == 0
@@ -319,14 +319,14 @@ func (s *Session) admit(record *workload.Holding, self holder.Manager) error {
 	switch {
 	case record.ID == self.ID && s.position.isAt(record.Record):
 		if record.Run.ID == s.attempt {
-			s.attempt = ""
+			s.attempt = "" // The write whose result was unknown has succeeded.
 		}
 
 		s.position.Version = record.Run.Version
 	case neverShared, vacant, s.position.covers(record.Record):
 	case s.takesOver(record, self):
 		if record.ID != self.ID {
-			s.position.Ended = termOf(record.Record)
+			s.position.Ended = termOf(record.Record) // An etcd restore can bring the replaced record back.
 		}
 	case record.ID != self.ID || !s.canDecrypt(record):
 		return s.otherManagerError(record)

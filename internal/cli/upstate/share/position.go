@@ -44,8 +44,8 @@ func (p *position) isAt(r holder.Record) bool {
 	return r.ID == p.Manager && (r.Run.Version == p.Version || wrotePending)
 }
 
-// covers reports whether this state may replace a record: it is the last one seen, an older one that an etcd restore
-// has brought back, or the same manager's while this state Prevails.
+// covers reports whether this state may replace a record: the last one that it has seen, an older one that an etcd
+// restore has brought back, or any of the same manager if this state has installed or reset a host offline.
 func (p *position) covers(r holder.Record) bool {
 	older := (r.ID == p.Manager && r.Run.Number < p.Version.Number) || p.Ended == termOf(r)
 

@@ -46,13 +46,13 @@ func (d Doubted) Evaluate(check func(storage.Request) storage.Verdict, request s
 	return storage.NodeVerdict(request.Node, storage.ResultUnknown, storage.ReasonReplicaNodeNotReady, "Relies on a node that is not known to be healthy: "+prose.Names(d))
 }
 
-// Checks returns the verdicts for each request. Ceph takes about a second for each node.
+// Checks returns the verdicts of storage other than Longhorn for each request, cached because Ceph takes 1 s per node.
 func (l *Live) Checks(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, requests []storage.Request, d Doubted) Reading[[]Checks] {
 	key := client.ObjectKeyFromObject(cluster)
 	nodes := xslices.Map(requests, func(request storage.Request) string { return request.Node })
 	what := fmt.Sprintf("the storage of %s in Cluster %s", strings.Join(nodes, ", "), key)
 
-	// Verdicts from before a node failed must not be reused.
+	// The cache key includes d, so that verdicts from before a node failed are not reused.
 	return l.checks.of(prose.JoinNonEmpty(" without ", what, strings.Join(d, ", "))).get(ctx, func(ctx context.Context) ([]Checks, error) {
 		source := workload.ConnectStorage(ctx, l.client, key)
 		enforced := checks.Enforced(tcp).Open(source, time.Now())

@@ -116,7 +116,7 @@ func (f *Files) load(context.Context) (*loaded, error) {
 // never is the interval of a value that does not change.
 const never = 100 * 365 * 24 * time.Hour
 
-// Snapshot returns the objects of the files. If these have become unreadable, it returns the last ones as stale.
+// Snapshot returns the objects of the files. If the files have become unreadable, it returns the last objects as stale.
 func (f *Files) Snapshot(ctx context.Context) Snapshot {
 	reading := f.poll.get(ctx, f.load)
 	notices := reading.Notices

@@ -118,6 +118,7 @@ func (p *poll[T]) get(ctx context.Context, read func(context.Context) (T, error)
 
 func (p *poll[T]) overdue() bool { return time.Since(p.checked) > p.interval+grace }
 
+// start begins a refresh if one is due. It returns a channel that closes when the current refresh ends.
 func (p *poll[T]) start(read func(context.Context) (T, error)) (running <-chan struct{}, overdue bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -81,7 +81,7 @@ type Snapshot struct {
 	live *Live
 }
 
-// Staleness returns why the plan may be outdated, judging by the manager's leader election Lease. Files have none.
+// Staleness returns why the plan may be outdated, judging by the manager's Lease, or "". For files, it is always "".
 func (s Snapshot) Staleness(ctx context.Context, leader string) Reading[string] {
 	if s.live == nil || leader == "" {
 		return Reading[string]{}

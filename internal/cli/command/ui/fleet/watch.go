@@ -49,7 +49,7 @@ func startHeartbeat(ctx context.Context, c client.Reader, namespace string) *hea
 		defer cancel()
 
 		if err := c.List(ctx, &clusterv1.ClusterList{}, client.InNamespace(namespace), client.Limit(1)); err == nil || apierrors.IsForbidden(err) {
-			h.last.Store(new(time.Now()))
+			h.last.Store(new(time.Now())) // A denial is a response too.
 		}
 	}, heartbeatInterval)
 
