@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// activate enables node operations for a new cluster, before its first Machine. It leaves an existing cluster to the
-// user, even one that has lost its Machines (etcd-lost), so that upgrading Ichor reboots nothing.
+// activate enables node operations for a new cluster, before its first Machine. For an existing cluster, even one that
+// has lost its Machines (etcd-lost), only the user enables them, so that upgrading Ichor reboots nothing.
 func (r actor) activate(ctx context.Context, seen *observation) error {
 	meta := seen.controlPlane.ObjectMeta
 	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
@@ -33,9 +33,7 @@ func (r actor) activate(ctx context.Context, seen *observation) error {
 	return r.annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 }
 
-// observeNodeOperations reads the scheduler's summary, and what may block a new control-plane Machine. If the scheduler
-// reports that a Machine's config change cannot be applied, the Machine no longer counts as updatable in place, so that
-// the fallback of the InPlace strategy handles it.
+// observeNodeOperations reads the scheduler's summary, and what may block a new control-plane Machine.
 func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
 	if seen.cluster == nil {
 		return nil
@@ -45,6 +43,7 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 		return err
 	}
 
+	// If a Machine's config change cannot be applied in place, the fallback of the InPlace strategy must handle it.
 	for i := range seen.snapshot.Machines {
 		if m := &seen.snapshot.Machines[i]; len(m.Differences) > 0 && seen.controlPlane.NodeOperationsEnabled() && slices.Contains(seen.operations.Unapplied, m.Name) {
 			m.Differences[0].InPlace = false // one such difference suffices
@@ -113,7 +112,7 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 	explainedByOperation := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
 		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
 
-	// A replacement that waits for its window is reported only if the nodes merely wait too.
+	// If a replacement only waits for its maintenance window, report the nodes instead, unless they only wait too.
 	controlPlaneIdle = controlPlaneIdle || (reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait)
 
 	if condition.Status != metav1.ConditionFalse || (!controlPlaneIdle && !explainedByOperation) {

@@ -92,8 +92,7 @@ func (m *Machine) Work() *Work {
 	return &m.Assessment.Work
 }
 
-// Proof returns the map key under which it is recorded that a node of this Machine's pool has been healthy with a
-// change.
+// Proof returns the map key that records that a node of this Machine's pool has been healthy with a change.
 func (m *Machine) Proof(signature Signature) Proof {
 	return ProofOf(m.ControlPlane, &m.Settings, signature)
 }

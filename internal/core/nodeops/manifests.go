@@ -65,15 +65,15 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	return m
 }
 
-// downloadsBefore returns the digests that downloaded manifests had before either of two syncs' changes. A sync treats
-// an unchanged digest as a failed download. So for a manifest that only the earlier change has edited, it takes the
-// earlier sync's digest: the later sync recorded the content that is still to be applied.
+// downloadsBefore returns, by manifest name, the digest of each download from before its pending change, which belongs
+// to m or to an earlier sync. A sync compares with these digests, and treats an unchanged one as a failed download.
 func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	downloads := maps.Clone(m.Before.Downloads)
 
 	for _, id := range earlier.ExtraManifests {
 		_, name, _ := strings.Cut(id, "-") // an ID is PRIORITY-NAME
 
+		// If only the earlier change edited this manifest, then m has recorded its new content, not the old one.
 		if downloads[name] != "" && !slices.Contains(m.ExtraManifests, id) {
 			downloads[name] = earlier.Before.Downloads[name]
 		}

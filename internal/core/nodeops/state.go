@@ -103,8 +103,7 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 // RemediationSuspended is Ichor's value of the skip-remediation annotation, so that it never removes the user's own.
 const RemediationSuspended = "ichor-node-operation"
 
-// Store writes the state into a Machine's annotations. It also keeps a deletion hook on the Machine while its
-// after-reboot hook is pending, and suspends remediation until the node is back in service.
+// Store writes the state into a Machine's annotations, and updates the Cluster API annotations that depend on it.
 func (s State) Store(annotations map[string]string) error {
 	for name, part := range s.fieldsByAnnotation() {
 		delete(annotations, name)
@@ -129,13 +128,14 @@ func (s State) Store(annotations map[string]string) error {
 		delete(annotations, controlplanev1.AcceptDisksAnnotation)
 	}
 
+	// A deletion hook keeps the Machine until its after-reboot Job has run.
 	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
 
 	if deferred := s.History.DeferredCleanup; s.Record.Hooks.InProgress() || (deferred != nil && deferred.Hooks.InProgress()) {
 		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 
-	suspend := s.Running() && !s.Record.Step.InService()
+	suspend := s.Running() && !s.Record.Step.InService() // no remediation until the node is back in service
 
 	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
 	case suspend && !set:

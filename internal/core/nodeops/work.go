@@ -193,7 +193,7 @@ func (w Work) UpgradedImages() map[string]string {
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
 
-// RotatesKubernetesCA tells the phases of the two CA rotations apart by their impact: those of the Talos CA are light.
+// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Those of the Talos CA are light.
 func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
 
 // Reverts reports whether the work applies a desired config that puts back earlier values, urgently or not.

@@ -119,8 +119,7 @@ func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Ti
 	return p
 }
 
-// readNode reads the node from Talos. To save a call, an idle Machine reuses the poll that has just ended its
-// operation.
+// readNode reads the node from Talos. To save a call, an idle Machine reuses the poll that just ended its operation.
 func (a assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, error) {
 	last := a.scope.Memory.Result(a.machine.Name)
 	idle := !a.state.Running() && (a.grantedID == "" || a.grantedID == a.state.History.LastOperation)
@@ -148,8 +147,7 @@ func (a assessor) keepFinalPoll(ctx context.Context, final poll) poll {
 	return final
 }
 
-// assess compares the node with its desired state, and also returns the Machine's TalosConfig. It reuses the last
-// result while no input has changed. The node's disks count as an input only if that result used them (DisksKey).
+// assess compares the node with its desired state, and also returns the Machine's TalosConfig.
 func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.TalosConfig, scope.Result, error) {
 	config := &bootstrapv1.TalosConfig{}
 	name := a.machine.Spec.Bootstrap.ConfigRef.Name
@@ -163,6 +161,7 @@ func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.T
 	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return a.scope.Talos.Disks(ctx, a.machine.Name) })
 	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
 
+	// Reuse the last result while no input has changed. The disks are an input only if that result has used them.
 	if last := a.scope.Memory.Result(a.machine.Name); last.Key == key && (last.DisksKey == "" || last.DisksKey == disksKey()) {
 		return config, last, nil
 	}
@@ -193,7 +192,7 @@ func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.T
 		return subject.Layout()
 	}
 
-	if hadConfigChange := a.state.History.Trial.Rollout != ""; hadConfigChange {
+	if a.state.History.Trial.Rollout != "" { // only a node that has had a config change has earlier configs
 		subject.EarlierConfigs = sync.OnceValue(func() (kept [][]byte) {
 			kept, keptErr = keeperOf(a.scope).keptConfigs(ctx, a.machine.Name)
 
@@ -225,8 +224,8 @@ func (a assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.No
 		annotations[controlplanev1.OverwriteDisksAnnotation], annotations[controlplanev1.EraseVolumesAnnotation]))
 }
 
-// withoutLightTrial hides a light change that is in try mode: it returns the node with its persistent config as the
-// active one, and without the change's volumes. The cached assessment then stays valid, which saves a render.
+// withoutLightTrial returns the node as it was before a light change that is now in Talos' try mode: with its
+// persistent config as the active one, and without the change's volumes. This keeps the cached assessment valid.
 func withoutLightTrial(node nodeops.Node, record *nodeops.Record) nodeops.Node {
 	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
@@ -242,8 +241,8 @@ func unknownResult(why string) scope.Result {
 	return scope.Result{Key: why, Assessment: nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)}}
 }
 
-// subject reads the inputs of the desired config, and returns them with the generation of each object. It returns an
-// error only if a read fails. The user's errors go into the subject's InputErr.
+// subject collects the input of assess.Assess, and the generation of each object that the desired config comes from. It
+// returns an error only if a read fails. The user's errors go into the subject's InputErr.
 func (a assessor) subject(
 	ctx context.Context, config *bootstrapv1.TalosConfig, node nodeops.Node, kubernetesVersion string,
 ) (assess.Subject, map[machineconfig.ObjectKey]int64, error) {
@@ -284,8 +283,8 @@ func (a assessor) subject(
 		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
 	}
 
-	// The runtime extension reports an update as complete once the Machine's generation is recorded as running. Leave that
-	// out while an upgrade path gives the node only an intermediate Kubernetes version.
+	// If an upgrade path allows only an intermediate Kubernetes version, omit the Machine's generation. Once that is
+	// recorded as running, the runtime extension would report the in-place update as complete.
 	if kubernetesVersion != upgradepath.KubernetesOf(a.scope.TCP, a.machine) {
 		delete(seen.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: a.machine.Name})
 	}
@@ -319,8 +318,8 @@ func controlPlaneSpec(s *scope.Scope, machine *clusterv1.Machine) *controlplanev
 	return s.Path.ControlPlaneSpec(&s.TCP.Spec, machine.Spec.Version)
 }
 
-// findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet. Ichor needs them to
-// change the config of a Machine without a Node, because that config may be why the node has not joined.
+// findAddresses reads a Machine's addresses from its infrastructure machine until Cluster API has copied them, and
+// gives them to the scheduler. With them, Ichor can fix a config that keeps the node from joining.
 func findAddresses(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine) {
 	if len(machine.Status.Addresses) > 0 || machine.Spec.Bootstrap.DataSecretName == nil {
 		return

@@ -87,8 +87,7 @@ func canaryClient(ctx context.Context, s *scope.Scope, node talos.Node, ownServe
 }
 
 // untestedLeaders returns the leader-elected components that the canary could not test, because their leader runs on a
-// node without the change. It returns none while another control-plane node is still to get the change, whose canary
-// will test them. passedElsewhere is true if the canary has already passed on another control-plane node.
+// node without the change. passedElsewhere is true if the canary has already passed on another control-plane node.
 func untestedLeaders(
 	ctx context.Context, s *scope.Scope, clientset kubernetes.Interface, machine string, work *nodeops.Work, controlPlanes map[string]talos.Node,
 ) (untested []string, passedElsewhere bool, _ error) {
@@ -116,6 +115,7 @@ func untestedLeaders(
 		}
 	}
 
+	// Nothing stays untested if a later node's canary is still to run, or if all control-plane nodes have the change.
 	if othersFollow || len(changedHosts) >= len(controlPlanes) {
 		return nil, passedElsewhere, nil
 	}

@@ -109,8 +109,7 @@ func readMissingNode(ctx context.Context, clientset kubernetes.Interface, node s
 	return facts
 }
 
-// advance cordons the Node, or evicts its pods. It evicts Longhorn's pods only if the safety check (at checked) is
-// recent.
+// advance cordons the Node, or evicts its pods. Longhorn's pods also need a recent safety check (done at checked).
 func (d drain) advance(ctx context.Context, live client.Client, clock clock.PassiveClock, checked time.Time) error {
 	evict := func(ctx context.Context) error { return d.evictor.Evict(ctx, d.pending) }
 
@@ -126,8 +125,7 @@ func (d drain) advance(ctx context.Context, live client.Client, clock clock.Pass
 	}
 }
 
-// restoreNode uncordons the Node, and ends Longhorn's replica eviction. The deletion of a Machine takes both over, so
-// for such a Machine it only uncordons, and only while a deletion hook still keeps Cluster API from its own drain.
+// restoreNode uncordons the Node, and ends Longhorn's replica eviction.
 func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Machine, node string, record nodeops.Record) error {
 	deleting := !machine.DeletionTimestamp.IsZero()
 
@@ -135,6 +133,7 @@ func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Mac
 		return errors.New("the name of the Machine's Node is unknown")
 	}
 
+	// Leave a deleted Machine's Node to Cluster API's drain, unless a deletion hook still delays that drain.
 	drainIsHeld := machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
 	if deleting && !drainIsHeld {
 		return nil
@@ -144,7 +143,7 @@ func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Mac
 		return err
 	}
 
-	if deleting || !record.Evicting {
+	if deleting || !record.Evicting { // the deletion of a Machine takes over the eviction
 		return nil
 	}
 

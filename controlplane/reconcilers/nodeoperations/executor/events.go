@@ -63,6 +63,7 @@ func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, f
 	operationsCounter.WithLabelValues(string(before.Work.Kind), result).Inc()
 	ctrl.LoggerFrom(ctx).Info("Node operation ended", "operation", before.Work.Summary, "result", result)
 
+	// A routine change that passed in try mode without a wait gets no event for its end either.
 	passedAtOnce := routine && result == nodeops.OutcomeSucceeded && before.Step == nodeops.StepTry && before.Healthy.Since.IsZero()
 	if !passedAtOnce {
 		event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)

@@ -125,8 +125,8 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 	result.RevertedObjects = a.reverted
 	a.observed.facts.Now = a.scope.Clock.Now()
 
-	// A call that must not be repeated stores the next state first. If its safety check then expires, the call is never
-	// made. facts.State must keep the earlier state in that case, so that the save below restores it.
+	// A call that must not be repeated has already stored the next state, so continue from what is stored. But if its
+	// safety check expired, the call was never made: keep the earlier state, which the save below restores.
 	if result.Expired {
 		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", a.observed.facts.State.Record.Step)
 	} else {
@@ -139,15 +139,14 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 
 	// The stored state already reports the error. Return it only if a call to the node failed for an unknown reason, so
 	// that the work queue delays the next attempt.
-	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected && !errors.Is(err, talos.ErrAlreadyExists) {
+	if _, fromTalos := errors.AsType[*talos.Error](err); fromTalos && !result.Rejected && !errors.Is(err, talos.ErrAlreadyExists) {
 		return err
 	}
 
 	return nil
 }
 
-// perform carries out the action. Before a config change, it first saves the active config, to which a take-back
-// returns.
+// perform carries out the action. Before a config change, it first saves the active config, for a later take-back.
 func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
 	if a.observed.facts.MustKeepActiveConfig(decision) {
 		if err := a.keepActiveConfig(ctx); err != nil {
@@ -160,7 +159,8 @@ func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
 	return a.dispatch(ctx, decision)
 }
 
-// dispatch calls the adapter for the decision's action. Calls that must not be repeated get the guard once.
+// dispatch makes the Talos or Kubernetes call for the decision's action. A call that must not be repeated gets the
+// guard named once, which stores the decision's state first.
 //
 //nolint:gocyclo // One case for each action.
 func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err error) {

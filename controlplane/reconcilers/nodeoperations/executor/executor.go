@@ -77,7 +77,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	switch {
 	case annotations.HasPaused(stored.machine):
 		return result, nil
-	case cancelTask == nil:
+	case cancelTask == nil: // no background task is running
 		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: &stateStore{stored, s}, observed: seen}
 
 		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, decision)))
@@ -142,9 +142,8 @@ func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1
 	return storedOperation{machine: machine, state: state, lease: lease, grantedID: granted}, err
 }
 
-// mayBeCached reports whether it is safe to act on a Machine and a lease from the cache, which may be stale. It is safe
-// for an idle Machine and for light work, unless that runs the canary pod or has lost its lease entry. Otherwise, a
-// stale copy could drain a node, cancel the operation or repeat a run of the canary pod.
+// mayBeCached reports whether it is safe to act on a Machine and a lease from the cache. For a running operation, a
+// stale copy could drain a node, repeat a run of the canary pod, or cancel the operation for lack of a lease entry.
 func (o storedOperation) mayBeCached() bool {
 	record := &o.state.Record
 	runsCanary := (&steps.Operation{State: o.state}).Reads().Has(steps.ReadsCanary)

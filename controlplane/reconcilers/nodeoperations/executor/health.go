@@ -23,12 +23,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// readHealth checks the node's services, its etcd member, its static pods and its Node, and runs the probes. For light
-// work on a worker, Talos' own readiness suffices, and the services are read only to explain a loss of that readiness.
+// readHealth checks the node's services, its etcd member, its static pods and its Node, and runs the probes.
 func readHealth(
 	ctx context.Context, s *scope.Scope, baselines *probes.Baselines, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
 ) health.Checks {
 	record := &facts.State.Record
+	// For light work on a worker, the readiness from the poll suffices. The services only explain a loss of it.
 	pollSuffices := facts.NeedsOnlyPoll(record.Work)
 	lostReadiness := record.Before.Ready && facts.Node.NotReady != ""
 	needsDetails := !pollSuffices || lostReadiness
@@ -45,7 +45,7 @@ func readHealth(
 	checks := node.Checks()
 
 	if facts.Disruption.ControlPlane {
-		if !facts.Disruption.APIServers.GivenEndpointFails(facts.Verdict.EndpointFails).ServedBy(machine.Name) {
+		if !facts.Disruption.APIServers.GivenEndpointFails(facts.Verdict.EndpointFails).ServedBy(machine.Name) { // its API server is down
 			checks = withAPIServerCrash(ctx, s.Talos, machine.Name, checks)
 		}
 
@@ -156,8 +156,7 @@ func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts ste
 	return false
 }
 
-// readEtcdVersions returns the server and storage versions of all etcd members, which decide whether a rollback is
-// safe.
+// readEtcdVersions returns each etcd member's server and storage version, which decide whether a rollback is safe.
 func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, controlPlanes map[string]talos.Node) (facts steps.EtcdFacts) {
 	for name, node := range controlPlanes {
 		versions := steps.EtcdVersions{Server: node.EtcdServer, Storage: node.EtcdStorage}

@@ -39,7 +39,7 @@ func readHooks(ctx context.Context, s *scope.Scope, machine string, record nodeo
 	for _, hook := range []nodeops.Hook{nodeops.HookBeforeDrain, nodeops.HookAfterReboot} {
 		switch job := hookJob(clientset, machine, record, hook); {
 		case !job.Template.IsDefined(): // this hook is not set
-		case err != nil:
+		case err != nil: // there is no client
 			jobs[hook] = nodeops.Job{Name: job.Template.Namespace + "/" + job.Name, Detail: err.Error()}
 		default:
 			jobs[hook] = job.Observe(ctx, record.Stuck) // once stuck, it also describes a running Job's Pod

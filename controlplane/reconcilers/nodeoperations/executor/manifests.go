@@ -125,8 +125,8 @@ func changedManifests(state *nodeops.State) []string {
 	return slices.Concat(state.Record.Work.ExtraManifests, state.History.Sync.ExtraManifests)
 }
 
-// readManifestState describes the manifests that the work or a pending sync changes, as the node has them now. Only the
-// steps around a config change and a pending sync compare them. Otherwise, and after an error, the result is empty.
+// readManifestState returns the downloads and objects that the node now has for the manifests that are being changed.
+// The result is empty after an error, and unless a step of a config change or a pending sync needs it.
 func readManifestState(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) nodeops.ManifestState {
 	changing := slices.Contains([]nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepTry}, facts.State.Record.Step)
 	needed := changing || facts.PendingSync().Pending()
@@ -168,9 +168,8 @@ type manifestSyncer struct {
 	now   time.Time
 }
 
-// syncManifests makes the cluster match the node's manifests. It first reverts the objects of an undone change, which
-// may reject other writes, then applies the manifests, and prunes last, so that a replacement exists before what it
-// replaces is deleted. It returns the reverted objects even with an error.
+// syncManifests makes the cluster match the node's manifests. It returns the objects of an undone change that it has
+// reverted, even with an error.
 func syncManifests(
 	ctx context.Context, s *scope.Scope, machine string, facts steps.Operation, sync nodeops.ManifestSync,
 ) (reverted nodeops.RevertedObjects, _ error) {
@@ -196,7 +195,8 @@ func syncManifests(
 		return reverted, err
 	}
 
-	// An object may have moved to another manifest, so revert and prune spare the objects of all manifests.
+	// Revert first, because the objects of an undone change may reject other writes. Prune last, so that replacements
+	// exist by then. Both spare the objects of all current manifests, because an object may have moved to another one.
 	current := workload.ObjectRefs(slices.Concat(allOfTalos, extra.objects))
 	syncer := manifestSyncer{scope: s, live: live, sync: sync, state: facts.State, now: facts.Now}
 
@@ -208,7 +208,8 @@ func syncManifests(
 	return reverted, syncer.pruneObjects(ctx, current, extra)
 }
 
-// mayBeStale reports whether a manifest's download is the same as before its URL changed, as it is if it has failed.
+// mayBeStale reports whether a manifest's download has the same content as before the config change. Talos keeps the
+// old content if it fails to download a new URL, so that content may be stale.
 func (m manifestContent) mayBeStale(manifest configchange.Manifest, sync *nodeops.ManifestSync) bool {
 	return manifest.URL != "" && m.downloads[manifest.Name] == sync.Before.Downloads[manifest.Name]
 }
@@ -266,8 +267,9 @@ func (m manifestSyncer) backUp(ctx context.Context, objects []map[string]any) er
 	return keeperOf(m.scope).keepOverwritten(ctx, found, trial.Rollout, m.now)
 }
 
-// revertObjects deletes the objects that an undone change created, and restores those that it overwrote, except for the
-// current ones. It does nothing if the record does not say when the change began, as in older releases.
+// revertObjects deletes the objects that an undone change created, and restores those that it overwrote. It spares
+// those that a manifest still defines (current). It does nothing without the change's start time, which older releases
+// omit.
 func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.ObjectRef) (reverted nodeops.RevertedObjects, err error) {
 	if m.sync.UndoneChangeBegan.IsZero() || len(m.sync.ToRevert) == 0 {
 		return reverted, nil

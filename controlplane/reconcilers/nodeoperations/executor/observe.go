@@ -239,8 +239,7 @@ func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
 	return installing || err != nil
 }
 
-// withDisruption adds the input of the safety check: the Nodes that other work disrupts, and the facts that reads
-// names.
+// withDisruption adds the input of the safety check: the Nodes that other work disrupts, and the facts in reads.
 func (o observer) withDisruption(ctx context.Context, seen observation, reads steps.Reads) (observation, error) {
 	machine := o.stored.machine
 	facts := &seen.facts
@@ -280,19 +279,18 @@ func (o observer) withDisruption(ctx context.Context, seen observation, reads st
 	}
 
 	facts.Disruption = seen.safety.DisruptionOf(o.scope, machine, &record.Work, disrupted)
+	// These two steps follow the drain.
 	facts.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
 
 	return seen, nil
 }
 
-// relevantMachines returns the Machines that the safety check must see. For a joined worker, those that have a lease
-// entry or are being deleted suffice, which saves a list. Any other Machine needs all, for etcd or to know whether an
-// API server has ever responded.
+// relevantMachines returns the Machines that the safety check must see.
 func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
 	machine := o.stored.machine
 
 	joinedWorker := machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(machine)
-	if !joinedWorker {
+	if !joinedWorker { // all are needed, for etcd or to know whether an API server has ever responded
 		return o.scope.Machines(ctx)
 	}
 
@@ -301,6 +299,7 @@ func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]cl
 		return machines, nil
 	}
 
+	// Only Machines that have a lease entry or are being deleted affect a worker, which saves listing all.
 	others := sets.KeySet(o.stored.lease.Entries).Insert(o.scope.Leaving...).Delete(machine.Name)
 
 	for _, name := range sets.List(others) {

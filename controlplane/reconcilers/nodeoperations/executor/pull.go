@@ -85,8 +85,7 @@ func (p imagePuller) pullWithPeers(ctx context.Context, machine string, own mach
 	return cmp.Or(ownErr, cmp.Or(peerErrs...))
 }
 
-// pullFor pulls the images to one node. Talos never pulls a tag twice, so with p.afresh it first removes the old
-// copies.
+// pullFor pulls the images to one node. Talos never pulls a tag twice, so p.afresh first removes the old copies.
 func (p imagePuller) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
 	if p.afresh {
 		failed := machineconfig.BootNeeds{
@@ -143,8 +142,7 @@ func removeUnused(ctx context.Context, nodes *talos.Nodes, machine string, needs
 	return nil
 }
 
-// otherUpgrades returns, by Machine, the images of the Kubernetes upgrades that are due on the other control-plane
-// nodes.
+// otherUpgrades returns, by Machine, the images of the Kubernetes upgrades that other control-plane nodes await.
 func otherUpgrades(ctx context.Context, s *scope.Scope, machine string) (map[string]machineconfig.BootNeeds, error) {
 	machines, err := s.Machines(ctx)
 	others := map[string]machineconfig.BootNeeds{}
@@ -200,9 +198,9 @@ func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (n
 	return withComponents(needs, work.Images), err
 }
 
-// bootNeeds returns the images and services that the node needs to boot a Talos release. If Ichor does not know some
-// default images of that release, it reads them from nodes that already run it, and omits those that no node shows. If
-// the registry lacks an omitted image, the node stays unready and is rolled back.
+// bootNeeds returns the images and services that the node needs to boot a Talos release. Default images that Ichor does
+// not know are read from up to three nodes that already run the release. Any that remain unknown are omitted: should
+// the registry lack one of them, the node stays unready and is rolled back.
 func bootNeeds(ctx context.Context, s *scope.Scope, config []byte, release string) (machineconfig.BootNeeds, error) {
 	const maxAsked = 3
 
@@ -313,17 +311,16 @@ func requireServedAPIs(ctx context.Context, s *scope.Scope, currentVersion strin
 	return errors.New(problem)
 }
 
-// dropFallback keeps Talos from going back by itself to the previous image, whose etcd may not read the data. If Talos
-// rejects that call, it installs the running image again, which overwrites the previous one. A repeated install does no
-// harm here, so nothing is stored before the call.
+// dropFallback disables Talos' automatic fallback to the previous image, whose etcd may be unable to read the data. If
+// Talos rejects that call, it installs the running image again, which overwrites the previous one.
 func dropFallback(ctx context.Context, nodes *talos.Nodes, machine string, work *nodeops.Work, bootID string) error {
 	err := nodes.DropFallback(ctx, machine)
 
-	// A legacy upgrade cannot be repeated: only the legacy call keeps the config's kernel arguments, and it also
-	// reboots.
+	// A legacy upgrade cannot be reinstalled: only the legacy call keeps the config's kernel arguments, and it reboots.
 	if !errors.Is(err, talos.ErrRefused) || work.Impact == nodeops.ImpactLegacyUpgrade {
 		return err
 	}
 
+	// Repeating this install does no harm, so Claim stores nothing.
 	return nodes.Install(ctx, machine, work.Installer, talos.Once{BootID: bootID, Claim: func(context.Context) error { return nil }})
 }

@@ -90,9 +90,9 @@ func (s *stateStore) onceGuard(seen observation, next nodeops.State) talos.Once 
 }
 
 // claim stores the state that must precede a call to the node. It fails if the Cluster is paused, because clusterctl
-// move may then be copying the Machines. It reads the pause live. Light work on a worker first tries the cache instead,
-// to save a request on every node: the scheduler has just read the pause live.
+// move may then be copying the Machines.
 func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.State) error {
+	// To save a request on every worker, light work first tries the cached pause, which the scheduler just read live.
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(s.machine)
 
 	if lightOnWorker && !conditions.IsTrue(s.machine, clusterv1.PausedCondition) {
@@ -101,7 +101,7 @@ func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.S
 		}
 
 		if err := s.write(ctx, seen, next); !apierrors.IsConflict(err) || !s.refresh(ctx) {
-			return err
+			return err // only a conflict with an unrelated write is retried below
 		}
 	}
 
@@ -134,7 +134,7 @@ func (s *stateStore) refresh(ctx context.Context) bool {
 }
 
 // annotateConfig records on an idle Machine which config its node runs, and from which input objects. Drift detection
-// and the status of patches and TalosStorages use that. An empty list means that the inputs are unknown.
+// and the status of patches and TalosStorages use that. The value "[]" means that the inputs are unknown.
 func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosControlPlane, polled poll, before, next nodeops.State) error {
 	switch trial := &next.History.Trial; {
 	case next.Running():
@@ -180,7 +180,7 @@ func annotateVolumes(annotations map[string]string, polled poll, before, next no
 		delete(annotations, controlplanev1.OverwriteDisksAnnotation)
 	}
 
-	if polled.Assessment.InSync {
+	if polled.Assessment.InSync { // no volume is left to erase
 		delete(annotations, controlplanev1.EraseVolumesAnnotation)
 	}
 

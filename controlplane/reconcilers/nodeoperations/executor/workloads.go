@@ -86,8 +86,8 @@ func (r workloadReader) affected(ctx context.Context) ([]nodeops.Workload, error
 		return nil, err
 	}
 
-	// Talos' own manifests are applied at every Kubernetes upgrade. A workload of theirs that has no available pod (New)
-	// was thus broken or unused before, and is left out.
+	// Omit Talos' own workloads that have no available pod (New). Their manifests are applied at every Kubernetes upgrade,
+	// so such a workload was already broken or unused.
 	ofTalos, ownErr := availability.InManifests(ctx, objects, r.now)
 	ofUser, extraErr := availability.InManifests(ctx, extra.objects, r.state.History.Trial.Manifests.Since)
 

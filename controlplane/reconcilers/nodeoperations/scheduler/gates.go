@@ -43,8 +43,8 @@ func gatesOpenAt(tcp *controlplanev1.TalosControlPlane) time.Time {
 	return recorded
 }
 
-// readGates evaluates the gates. If they are open for the first time, or for the first time since a config change, it
-// stores the time. Should they close later, that tells which changes may have closed them.
+// readGates evaluates the gates. When it first finds them open, ever or since a config change, it stores the time on
+// the TalosControlPlane. If they close later, the changes after that time are the possible causes.
 func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	v.Checks.Gates = checkGates(ctx, s.Scope, v.Spec.Gates)
 
@@ -102,8 +102,8 @@ func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion
 	}
 }
 
-// releaseDeletion removes the gates' hook from the next deleted Machine, once the gates are open and no other deletion
-// or reboot is running. Until then, it puts the cause into the view, for the plan.
+// releaseDeletion removes the gates' deletion hook from the next of the waiting Machines, once the gates are open and
+// no other deletion or reboot is running. Until then, it records the blocker in v, so that the plan shows it.
 func releaseDeletion(ctx context.Context, s *scope.Scope, v *clusterView, gates []controlplanev1.Gate, waiting []schedule.Deletion) error {
 	var rebooting string
 

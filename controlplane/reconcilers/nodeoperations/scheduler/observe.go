@@ -210,8 +210,8 @@ func (v *clusterView) markManager(node string) {
 	}
 }
 
-// machineOf combines a Machine with its executor's last result. It also records in the view whether its lease entry can
-// be released (finished), and whether the result predates the current inputs or the last operation (stale).
+// machineOf combines a Machine with its executor's last result. As a side effect, it updates v: finished if the lease
+// entry can be released, and stale and wake if the result predates the current inputs or the last operation.
 func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
 	state, err := s.Memory.StateOf(object)
 	v.problem = cmp.Or(v.problem, err)
@@ -273,7 +273,8 @@ func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clus
 	return count != ptr.Deref(tcp.Spec.Replicas, 1) || tcp.Status.ObservedGeneration != tcp.Generation
 }
 
-// checkSkew compares a new API server with all kubelets, or a worker's new kubelet with the oldest API server.
+// checkSkew returns a blocker if a Machine's Kubernetes upgrade would violate the version skew policy. It compares a
+// new API server with all kubelet versions, or a worker's new kubelet with the oldest API server.
 func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
 	apiServer := s.ControlPlaneVersion()
 	versions := slices.Sorted(maps.Keys(kubelets))
@@ -313,7 +314,7 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	case last.Work.Kind == nodeops.KindConfig:
 		assessment = last.Assessment
 		assessment.Target = assessment.Current // no upgrade
-	case !last.InSync && last.Problem.Blocks() && last.Problem.Reason != controlplanev1.NodesUnknownReason:
+	case !last.InSync && last.Problem.Blocks() && last.Problem.Reason != controlplanev1.NodesUnknownReason: // a more specific problem
 		assessment.Problem = last.Problem
 	}
 

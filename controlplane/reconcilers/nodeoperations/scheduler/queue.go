@@ -51,8 +51,9 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass saves a full pass over all Machines while light work only waits for one of its limited slots: it gives
-// the free slots to waiting Machines. It returns when to call it again, or zero if a full pass is due.
+// continuePass is a cheap substitute for a full pass over all Machines, while light work only waits for one of its
+// limited slots. It gives free slots to waiting Machines, and returns when to call it again, or zero if a full pass is
+// due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.remembered.pass
 	if kept == nil {
@@ -78,8 +79,8 @@ func (s *pass) continuePass(ctx context.Context) time.Duration {
 	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.remembered.vitals.time), scope.BatchDelay) // when the health reading expires
 }
 
-// watchAgain checks that the kept pass is still valid, once its reading of the cluster's health has expired. It returns
-// errOutdated if a full pass is due anyway, or if a node's health or the verdict of the rollout watch has changed.
+// watchAgain rereads the cluster's health once the last reading has expired. It returns errOutdated if the kept pass is
+// no longer valid: a full pass is due anyway, or a node's health or the verdict of the rollout watch has changed.
 func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
 	if s.Clock.Since(s.remembered.vitals.time) < s.watcher.vitalsLifetime() {
 		return nil

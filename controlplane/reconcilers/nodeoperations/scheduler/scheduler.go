@@ -202,14 +202,15 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 }
 
-// mustYield reports whether the admitted work must not start, because the Cluster may be paused or have another holder.
-// Urgent work ignores the holder: it undoes this manager's own change, and must not wait for the workload cluster.
+// mustYield reports whether the admitted work must not start, because the Cluster may be paused, or another management
+// cluster has taken it over.
 func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 	if starts && s.RequireUnpaused(ctx, s.APIReader) != nil {
 		return true
 	}
 
+	// Urgent work undoes this manager's own change, so it must not wait for this query of the workload cluster.
 	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
 
 	return startsNewWork && workload.HeldElsewhere(ctx, s.Client, s.ClusterCache, s.Cluster)
@@ -301,8 +302,7 @@ func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	return entries
 }
 
-// updateTaints taints the Nodes that await a reboot, to keep evicted pods off them. After a timeout, the next pass goes
-// on.
+// updateTaints taints the Nodes that await a reboot, to keep evicted pods off them. The next pass resumes on timeout.
 func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []schedule.Admission) error {
 	changes := schedule.TaintChanges(admissions, v.tainted)
 	if len(changes) == 0 || v.Verdict.EndpointFails {
@@ -340,8 +340,7 @@ func (s *pass) rotateAndReport(ctx context.Context, v *clusterView, plan schedul
 	return errors.Join(err, s.reporter.report(ctx, v, carotation.AddToPlan(plan, &v.Input, decision)))
 }
 
-// markVIPHolders marks the control-plane nodes whose change would move a virtual IP. They go last, so that it moves
-// once.
+// markVIPHolders marks the control-plane nodes whose change would move a virtual IP. They go last, so it moves once.
 func (s *pass) markVIPHolders(ctx context.Context, v *clusterView) {
 	for i := range v.Machines {
 		m := &v.Machines[i]

@@ -39,8 +39,8 @@ type watcher struct {
 	remembered *memory
 }
 
-// watch checks whether a recent config change has harmed the cluster. It shares the verdict with the executors, has
-// those with new orders woken, and stores a new failure on the blamed Machine.
+// watch checks whether a recent config change has harmed the cluster, and shares the verdict with the executors. It
+// adds the Machines whose orders have changed to v.wake, and stores a new failure on the blamed Machine.
 func (s watcher) watch(ctx context.Context, v *clusterView) error {
 	before := s.Memory.Verdict()
 
@@ -86,8 +86,7 @@ func (s watcher) trackFailures(ctx context.Context, v *clusterView) error {
 	})
 }
 
-// watchInterval is the longest wait for the next pass. It is shorter while a change is watched or a symptom may yet
-// pass.
+// watchInterval is the longest wait for the next pass. It is shorter while a change is watched or a symptom is new.
 func (s watcher) watchInterval() time.Duration {
 	verdict := s.Memory.Verdict()
 	tolerance := s.OperationTiming.Tolerance
@@ -116,7 +115,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 	controlPlane := rolloutwatch.NeedsControlPlane(&v.Cluster)
 
 	recent := v.Now.Sub(last.time) < s.vitalsLifetime()
-	if recent && (last.controlPlane || !controlPlane) {
+	if recent && (last.controlPlane || !controlPlane) { // the last reading has all that is needed
 		return last.Vitals
 	}
 

@@ -166,7 +166,7 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 	switch {
 	case len(workedBefore) == 0:
 		return health.Skips("there is no pod to test with: none with an HTTP health check was reached from another node before the change"), nil
-	case p.before || len(p.respondingRoutes(ctx, workedBefore)) > 0:
+	case p.before || len(p.respondingRoutes(ctx, workedBefore)) > 0: // before the change, they were tested above
 		return health.Check{}, nil
 	default:
 		return health.Fails("Pod %s/%s no longer responds to traffic between this node and another", workedBefore[0].to.Namespace, workedBefore[0].to.Name), nil

@@ -74,8 +74,8 @@ type probeRun struct {
 // Baselines holds the Baseline of each Machine's last operation.
 type Baselines struct{ byMachine sync.Map }
 
-// Of returns the Baseline of the Machine's running operation, and creates it at the first call. StepRetest uses that of
-// the operation before, because it repeats a check that failed in that one.
+// Of returns the Baseline of the Machine's running operation, and creates it at the first call. StepRetest reuses the
+// previous operation's Baseline, because it repeats a check that failed there.
 func (b *Baselines) Of(machine client.ObjectKey, record *nodeops.Record) *Baseline {
 	stored, _ := b.byMachine.Load(machine)
 	if known, found := stored.(*Baseline); found && (known.operation == record.ID || record.Step == nodeops.StepRetest) {
@@ -230,7 +230,7 @@ func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 
 		p.baseline.images = slices.DeleteFunc(samples, func(image string) bool { return failures[image] != "" })
 		if len(p.baseline.images) > 0 {
-			return health.Check{}, nil
+			return health.Check{}, nil // they have just been pulled
 		}
 	}
 
@@ -249,6 +249,7 @@ func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	return health.Check{}, err
 }
 
+// pressure checks that the kubelet reports no memory, disk or PID pressure on the Node.
 func (p *Prober) pressure(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {

@@ -96,8 +96,7 @@ func retrying(decision carotation.Decision, err error) carotation.Decision {
 	return decision
 }
 
-// observeRotation fills in what carotation.Decide needs. Some obstacles only keep a rotation from starting, so those
-// are read only until it runs.
+// observeRotation fills in the fields of rotation that carotation.Decide needs.
 func (s *Rotator) observeRotation(ctx context.Context, cluster *schedule.Input, rotation *carotation.Rotation) (err error) {
 	rotation.Trust = func() map[string]carotation.Trust { return s.Talos.Trust(ctx, rotation.CA) }
 	rotation.OnDelete = s.TCP.Spec.Rollout.Strategy.Type == controlplanev1.OnDeleteRollout
@@ -113,12 +112,13 @@ func (s *Rotator) observeRotation(ctx context.Context, cluster *schedule.Input, 
 		rotation.TalosconfigDue, err = s.keeper.TalosconfigIsDue(ctx, s.Cluster, s.Bundle, s.CARotation)
 	}
 
+	// The obstacles below only keep a rotation from starting.
 	if err != nil || rotation.State.Running() || rotation.BundleObstacle != "" {
 		return err
 	}
 
 	nodes, err := s.WorkloadNodes(ctx)
-	if err != nil && !cluster.Disconnected {
+	if err != nil && !cluster.Disconnected { // Decide already waits for a disconnected cluster
 		return err
 	}
 

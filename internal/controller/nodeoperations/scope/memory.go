@@ -53,7 +53,7 @@ type Changes struct {
 	Inputs   bool
 }
 
-// NoteMachine records that the scheduler must look at a Machine again.
+// NoteMachine records that the scheduler must read a Machine again.
 func (m *Memory) NoteMachine(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -246,7 +246,7 @@ func (m *Memory) RememberUnjoined(machine string, node UnjoinedNode) {
 	m.unjoined[machine] = node
 }
 
-// ResultsOf forgets all Machines but the given ones, which must be all that exist, and returns a copy of their results.
+// ResultsOf returns a copy of the results of all existing Machines (machines), and forgets every other Machine.
 func (m *Memory) ResultsOf(machines map[string]*clusterv1.Machine) map[string]Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()

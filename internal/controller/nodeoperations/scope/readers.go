@@ -42,8 +42,7 @@ var readers = []reader{
 	{safety.FactControlPlane, (*Safety).readControlPlane},
 }
 
-// readLonghorn reads Longhorn's state into r.Longhorn, from a cache unless a live read is requested. It returns
-// errUnreachable if the read failed because the workload cluster's API server is unreachable.
+// readLonghorn reads Longhorn's state into r.Longhorn, from a cache unless a live read is requested.
 func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	if s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff {
 		reading.State = safety.Off
@@ -62,8 +61,8 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 	reading.Time = s.Clock.Now().Add(-r.Longhorn.Age())
 	reading.Cached = r.Longhorn.Cached()
 
-	// If the API server is unreachable, Longhorn is not at fault. The steps that wait for Longhorn show r.Longhorn's
-	// problem to the user, so that must name the API server too.
+	// If the read failed because the API server is unreachable, name that cause instead of Longhorn. Do so in r.Longhorn
+	// too, because the steps that wait for Longhorn show its problem to the user.
 	if reason, _ := r.Longhorn.Unavailable(); reason == storage.ReasonUnreadable && !s.workloadResponds(ctx) {
 		r.Longhorn = longhorn.Incomplete(errUnreachable.Error())
 
@@ -111,17 +110,16 @@ func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) e
 	return err
 }
 
-// readWorkers counts the workers that are disrupted or unavailable. If the workload cluster is unreachable, a live read
-// fails. A cached read then relies on the nodes' Talos polls alone, so that Ichor can still correct the config of a
-// worker that never joined.
+// readWorkers counts the workers that are disrupted or unavailable, into r.Workers.
 func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	machines, err := s.Machines(ctx)
 	if err != nil {
 		return err
 	}
 
+	// Only a live read fails if the workload cluster is unreachable. A cached read then relies on the Talos polls
+	// alone, so that Ichor can still correct the config of a worker that never joined.
 	var nodes []corev1.Node
-
 	if reading.Cached = !r.Live.Has(safety.FactWorkers); reading.Cached {
 		nodes, err = s.WorkloadNodes(ctx)
 	} else if nodes, err = s.storage().Source(ctx).Nodes(); err != nil {

@@ -78,7 +78,8 @@ func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error
 	return nil
 }
 
-// Current reports whether a fact need not be read again: its read has failed, or is recent and as live as required.
+// Current reports whether a fact need not be read again. That is so once a read has been tried, even in vain, unless
+// its result is too old, or came from a cache although r.Live now requires a live read.
 func (r *Safety) Current(s *Scope, fact safety.Fact) bool {
 	reading, tried := r.Readings[fact]
 	needsLiveRead := reading.Cached && r.Live.Has(fact)
@@ -87,8 +88,7 @@ func (r *Safety) Current(s *Scope, fact safety.Fact) bool {
 	return tried && !needsLiveRead && !aged
 }
 
-// run reads one fact, and returns its Reading. If the whole workload cluster is unreachable, the Reading says only
-// that.
+// run reads one fact, and returns its Reading. If the workload cluster is unreachable, the Reading names that cause.
 func (r *Safety) run(ctx context.Context, s *Scope, reader reader) safety.Reading {
 	reading := safety.Reading{State: safety.Read, Time: s.Clock.Now()}
 
@@ -130,8 +130,7 @@ func (r *Safety) policy(s *Scope, machine *clusterv1.Machine) (storage.Policy, e
 	return storage.PolicyOf(governing), err
 }
 
-// DisruptionOf builds the input of the safety check for work on a Machine. disrupted names the Nodes that are already
-// disrupted.
+// DisruptionOf builds the input of the safety check for work on a Machine, given the Nodes that are already disrupted.
 func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) safety.Disruption {
 	spec := &s.TCP.Spec.NodeOperations
 	settings := nodeops.SettingsFor(s.TCP, machine)

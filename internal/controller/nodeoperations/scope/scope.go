@@ -112,8 +112,7 @@ type Connection struct {
 	Leaving []string
 }
 
-// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil if either is missing or excluded by the watch
-// filter.
+// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil if either is missing, or is filtered out.
 func (m *Manager) ScopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*Scope, error) {
 	s := &Scope{Manager: m, Key: key, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
 

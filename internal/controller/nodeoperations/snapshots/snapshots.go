@@ -89,8 +89,7 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.WaitingForSnapshotReason, "taking an etcd snapshot")
 }
 
-// TakeIfDue updates the snapshot metrics, and starts a snapshot if the schedule or a waiting replacement of Machines
-// needs one.
+// TakeIfDue updates the snapshot metrics, and starts a snapshot if the schedule or a waiting rollout needs one.
 func (s *Taker) TakeIfDue(ctx context.Context) {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	cron := s.TCP.Spec.NodeOperations.EtcdSnapshot.Schedule
@@ -115,9 +114,10 @@ func (s *Taker) TakeIfDue(ctx context.Context) {
 	}
 }
 
-// start takes a snapshot in the background, unless one has just ended: the gap limits retries, and lets the cache catch
-// up. upgrade identifies the upgrade that the snapshot is for, and is empty for a scheduled one.
+// start takes a snapshot in the background. upgrade identifies the upgrade that it is for, or is "" for a scheduled
+// one.
 func (s *Taker) start(ctx context.Context, upgrade string) {
+	// A pause after each attempt limits retries, and lets the cache show the attempt's record.
 	if ended := s.Memory.SnapshotEnded.Load(); ended != nil && s.Clock.Since(*ended) < 3*s.PollInterval {
 		return
 	}
@@ -136,7 +136,7 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 	})
 }
 
-// take saves a snapshot, and records its success or failure on the TalosControlPlane. Only a failed record is an error.
+// take saves a snapshot, and records the outcome on the TalosControlPlane. It fails only if it cannot record that.
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	info := snapshot.InfoOf(s.Connection.Bundle, controlplane.BootstrapMarkOf(s.TCP.Annotations).Record.Machine, s.TCP, s.Clock.Now())
@@ -178,6 +178,7 @@ func (s *Taker) reportedTalos(ctx context.Context) string {
 	return oldest.String()
 }
 
+// save streams a snapshot to the store, and prunes older ones except pinned. It reports whether the new one is stored.
 func (s *Taker) save(ctx context.Context, info snapshot.Info, pinned []string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()

@@ -145,26 +145,25 @@ func Assess(subject Subject) nodeops.Assessment {
 	return a.Assessment
 }
 
-// nextWork chooses among a config change, an upgrade and a requested reboot, normally in that order. A change of only
-// the installer image waits for a pending upgrade, and after an interrupted operation, the reboot goes before the
-// upgrade. An upgrade that is already installed precedes any other reboot, because the next boot starts it anyway.
+// nextWork chooses among a config change, an upgrade and a requested reboot, normally in that order.
 func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	onlyInstallerChanges := a.changes.OnlyInstallerImage()
 	configWaitsForUpgrade := a.Outdated() && onlyInstallerChanges
-	rebootMayRepair := reboot.Pending() && a.Interrupted
+	rebootMayRepair := reboot.Pending() && a.Interrupted // an operation may have left the node broken
 
 	work := reboot
 
 	switch {
 	case config.Pending() && !onlyInstallerChanges && !config.Reboots():
-		return config
+		return config // without a reboot, it does not start an installed upgrade
 	case config.Pending() && !configWaitsForUpgrade:
 		work = config
 	case upgrade.Pending() && !rebootMayRepair:
 		work = upgrade
 	}
 
-	// After a failed install, the next boot may or may not start the new image. That alone is no reason to reboot.
+	// An upgrade that is already installed goes first, because the next boot starts it anyway. If its install has failed,
+	// that is uncertain, so it replaces only work that would reboot.
 	if installed := a.History.InstalledUpgrade; installed.AwaitsReboot(a.Node.BootID) && (work.Reboots() || !installed.Failed) {
 		return installed.Work
 	}

@@ -11,7 +11,7 @@ import (
 var caFields = map[secrets.CA]configchange.CAFields{secrets.TalosCA: configchange.TalosCAs, secrets.KubernetesCA: configchange.KubernetesCAs}
 
 // nextStage returns the changes to apply next, and the resulting config. During a CA rotation, all other changes go
-// first, and the CAs follow in a stage of their own. They then delay no repair, and are not part of another take-back.
+// first, and the CAs follow in their own stage. So the CAs delay no fix, and are not taken back with another change.
 func (a *assessor) nextStage(desired configchange.Config) (configchange.Changes, []byte, error) {
 	fields := caFields[a.Input.CARotation.CA]
 
@@ -28,19 +28,17 @@ func (a *assessor) rotatesCA(stage configchange.Changes) bool {
 	return a.Input.CARotation.Running() && len(stage.WithoutCAs(caFields[a.Input.CARotation.CA])) == 0
 }
 
-// rotationWork returns the work that gives the node the CAs of a rotation's current phase. A new Talos CA interrupts
-// nothing, and a new Kubernetes CA restarts the kubelet and the static pods. The last phase restores the earlier list
-// of accepted CAs, but the work never counts as a revert.
+// rotationWork returns the work that gives the node the CAs of a rotation's current phase.
 func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeops.Work {
 	ca := a.Input.CARotation.CA
 
 	work := a.configWork(stage, config)
 	work.Summary = "update the " + ca.String() + "s"
-	work.Impact = nodeops.ImpactLight
-	work.Purpose = nodeops.PurposeRotateCA
+	work.Impact = nodeops.ImpactLight      // a new Talos CA interrupts nothing
+	work.Purpose = nodeops.PurposeRotateCA // never a revert, although the last phase restores the earlier list of accepted CAs
 
 	if ca == secrets.KubernetesCA {
-		work.Impact = nodeops.ImpactRestart
+		work.Impact = nodeops.ImpactRestart // the kubelet and the static pods restart
 	}
 
 	return work

@@ -25,8 +25,7 @@ import (
 func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	rendered, err := a.render(a.running)
 	if err != nil {
-		// The node may be behind in a Kubernetes upgrade. Assume that it needs the first component, so that no other node
-		// gets ahead.
+		// Assume that the node still needs the first component of a Kubernetes upgrade, so that no other gets ahead.
 		a.Component = configchange.APIServer
 
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
@@ -38,7 +37,7 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
 	runsRecordedConfig := a.Annotations[bootstrapv1.RunningHashAnnotation] == string(nodeops.Hash(a.Node.Active))
 
-	// A new Ichor release may render the same inputs differently. That alone applies nothing.
+	// A node also counts as in sync if a new Ichor release merely renders the same inputs differently.
 	unchanged := sameInputs && runsRecordedConfig
 	runsDesired := unchanged || bytes.Equal(a.Node.Active, rendered.Bytes)
 
@@ -87,8 +86,7 @@ func (a *assessor) keepsAdoptedConfig() bool {
 	return foreignBootstrapData && a.History.AppliedConfig == "" && a.changes.OnlyInstallerImage()
 }
 
-// compare parses the desired config, and sets a.changes to the differences from the active one. If only the config that
-// is staged for the next boot differs, those differences count as immediate: overwriting it interrupts nothing.
+// compare parses the desired config, and sets a.changes to its differences from the active config.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	desired, err := configchange.Parse(rendered)
 	if err != nil {
@@ -101,6 +99,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 		return desired, nil
 	}
 
+	// Only the config that is staged for the next boot may differ. Overwriting that interrupts nothing (Immediate).
 	persistent, err := configchange.Parse(a.Node.Persistent)
 	if err != nil {
 		return desired, err
@@ -278,8 +277,7 @@ func notes(changes configchange.Changes) string {
 const stateVolume = "STATE"
 
 // keyEnrollmentReboot returns a reboot with the active config if the stage removes a disk encryption key while the
-// remaining keys may not be enrolled, and otherwise no work. Talos enrolls keys only when it opens a volume at boot. It
-// opens STATE with the keys of the previous boot, so a key reaches STATE one boot later than the other volumes.
+// remaining keys may not be enrolled, and otherwise no work. Talos enrolls keys only when it opens a volume at boot.
 func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired configchange.Config) nodeops.Work {
 	hash := nodeops.Hash(a.Node.Active)
 	id := nodeops.WorkKey(nodeops.Digest("enroll", string(hash)))
@@ -288,7 +286,8 @@ func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired confi
 		return nodeops.Work{}
 	}
 
-	bootedWithConfig := a.Node.Persistent == nil
+	// Talos opens STATE with the keys of the previous boot, so a key reaches it one boot later than other volumes.
+	bootedWithConfig := a.Node.Persistent == nil // no config has been persisted since the boot
 	enrolled := func(volume string) bool { return bootedWithConfig && volume != stateVolume }
 
 	volumes := slices.DeleteFunc(configchange.VolumesLosingKeys(a.active, desired, a.running), enrolled)

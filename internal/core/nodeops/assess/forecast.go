@@ -93,8 +93,8 @@ func unlessIn(problems []nodeops.Blocker, warnings []string) []string {
 	})
 }
 
-// checkStops returns the first problem of the node's config or installer at a stop, which is the Talos and Kubernetes
-// versions that the node has after one hop of its upgrade path. The caller checks the last stop as the target.
+// checkStops returns the first problem that the node's config or installer would have along its upgrade path. A stop is
+// the pair of Talos and Kubernetes versions after one hop. The last stop is the target, which the caller checks.
 func (a *assessor) checkStops() nodeops.Blocker {
 	if a.InputErr != nil || len(a.Stops) == 0 {
 		return nodeops.Blocker{}

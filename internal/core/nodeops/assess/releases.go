@@ -52,8 +52,7 @@ func (a *assessor) checkKnownDefects(settings machineconfig.Talos, target versio
 	return nodeops.Blocker{}
 }
 
-// releaseWarnings returns the known defects of each Talos release ahead of the node, and what Ichor cannot check for
-// it.
+// releaseWarnings returns the known defects of each Talos release ahead of the node, and what Ichor cannot check.
 func (a *assessor) releaseWarnings(settings machineconfig.Talos) []string {
 	stops := a.Stops
 	if len(stops) == 0 {

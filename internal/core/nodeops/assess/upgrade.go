@@ -70,7 +70,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 	}
 
 	argumentsIgnored, onlyChange := a.ignoredArguments(settings, rendered.Bytes, target)
-	if onlyChange && !a.FromFiles {
+	if onlyChange && !a.FromFiles { // in a preview from files, the boot loader is unknown
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the upgrade would have no effect: %s", argumentsIgnoredByGRUB)
 	}
 
@@ -97,13 +97,13 @@ func (a *assessor) upgradeImpact() nodeops.Impact {
 	return nodeops.ImpactReboot
 }
 
-func describeUpgrade(from, to nodeops.System, earlier bool) string {
-	if from.Schematic == to.Schematic {
+func describeUpgrade(from, to nodeops.System, downgrade bool) string {
+	if from.Schematic == to.Schematic { // name the schematic only if it changes
 		from.Schematic = ""
 		to.Schematic = ""
 	}
 
-	if earlier {
+	if downgrade {
 		return fmt.Sprintf("downgrade Talos from %s to %s", from, to)
 	}
 
@@ -262,6 +262,7 @@ func (a *assessor) ignoredArguments(settings machineconfig.Talos, config []byte,
 		return false, false
 	}
 
+	// Nothing else changes if the booted schematic, given the new arguments, has the ID of the target.
 	booted.ExtraKernelArgs = settings.Schematic.ExtraKernelArgs
 	hasUnlistedExtensions := a.Node.Schematic == "" && len(a.Node.Extensions) > 0
 	sameContent := schematic.ID(&booted) == a.Target.Schematic && !hasUnlistedExtensions

@@ -47,8 +47,7 @@ func (a *assessor) placements(config []byte) []volumes.Placement {
 	return volumes.ForChange(a.Node.Active, config, kept, func() []volumes.Disk { return disks })
 }
 
-// placeVolumes names the disks that a config change writes to in its summary, or blocks it until the user has
-// consented.
+// placeVolumes names the affected disks in a config change's summary, or blocks the change until the user consents.
 func (a *assessor) placeVolumes() {
 	if a.Work.Kind != nodeops.KindConfig {
 		return

@@ -119,8 +119,8 @@ func Describe(state secrets.CARotation) string {
 	}
 }
 
-// awaited returns what must happen before a rotation starts or a phase ends, as the end of the sentence "waiting for
-// ...". It returns "" if nothing must.
+// awaited returns what a rotation waits for before it starts or ends a phase, in words that follow "waiting for", or
+// "".
 func awaited(c *schedule.Input, r *Rotation) string {
 	// Every Machine must have the current phase's config, including those that have yet to boot.
 	if unsettled := pendingMachines(c); unsettled != "" {
@@ -164,6 +164,7 @@ func Decide(c *schedule.Input, r *Rotation) Decision {
 	return decision
 }
 
+// decide returns the first obstacle or wait of a pending rotation, or else the decision to advance it.
 func decide(c *schedule.Input, r *Rotation) Decision {
 	if obstacle := rotationObstacle(c, r); obstacle != "" {
 		return blocked(obstacle)

@@ -46,8 +46,8 @@ type SystemWorkload struct {
 	Complete  bool
 }
 
-// decide handles the pods once the control plane has the new Kubernetes CA. It waits until new pods get that CA, has
-// the switch recorded, and then restarts the workloads in kube-system. It returns the zero value when all that is done.
+// decide returns the next step for the pods once the control plane has the new Kubernetes CA: wait until new pods get
+// that CA, record the time of the switch, and restart the workloads in kube-system. Then it returns the zero value.
 func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	switch {
 	case p.Unreadable != "":
@@ -79,11 +79,11 @@ func (p Pods) restart(switched, now time.Time) Decision {
 
 			switch {
 			case w.HostNetwork != hostNetwork, givenUp: // it belongs to the other round, or its restart keeps failing
-			case w.Restarted.Before(switched):
+			case w.Restarted.Before(switched): // it has yet to be restarted
 				due = append(due, w.Workload)
 				names = append(names, w.String())
 				delaysNextRound = delaysNextRound || now.Sub(switched) < restartTimeout
-			case !w.Complete && now.Sub(w.Restarted) < restartTimeout:
+			case !w.Complete && now.Sub(w.Restarted) < restartTimeout: // it is restarting
 				names = append(names, w.String())
 				delaysNextRound = true
 			}

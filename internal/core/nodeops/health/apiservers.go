@@ -36,9 +36,8 @@ func (a APIServers) Serves(server APIServer) bool {
 	return server.PodReady
 }
 
-// GivenEndpointFails returns the servers as Serves should see them. Without a route to any server, Serves trusts the
-// readiness of their pods. While the control-plane endpoint fails, that status may be stale, so this marks all servers
-// as having responded, and Serves then requires /readyz.
+// GivenEndpointFails marks all servers as having responded if the control-plane endpoint fails. Serves then requires
+// /readyz of each, instead of falling back to the readiness of its pod, which may be stale in that outage.
 func (a APIServers) GivenEndpointFails(endpointFails bool) APIServers {
 	if !endpointFails {
 		return a

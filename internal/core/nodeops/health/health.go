@@ -119,11 +119,10 @@ func (h Checks) IsOutdated(component string) bool {
 	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
 }
 
-// Except leaves out the named checks, which failed before a change and so do not count against it. It keeps the check
-// of a component that still has its old config while the kubelet works: the change is about to restart that component,
-// and the caller must wait for that.
+// Except leaves out the named checks, which failed before a change and so do not count against it.
 func (h Checks) Except(names []string) Checks {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
+		// A working kubelet is about to restart a component that has its old config, and the caller must wait for that.
 		aboutToRestart := check.Severity == Outdated && h.Passes(CheckKubelet)
 
 		return slices.Contains(names, check.Name) && !aboutToRestart

@@ -77,6 +77,7 @@ func ChecksWithoutPods(components []string) Checks {
 
 func mirrorCheckName(component string) string { return component + " pod" }
 
+// mirrorCheck checks that a component's mirror pod has the config and image that Talos wants, and is ready.
 func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
 	check := Check{Name: mirrorCheckName(name)}
 	pod := k.MirrorPods[name]
@@ -149,8 +150,7 @@ func (k Kubernetes) nodeCheck(bootID string) Check {
 	return check
 }
 
-// kubeletVersionCheck fails while the Node reports another version than the image has. nodeCheck reports a missing
-// Node.
+// kubeletVersionCheck fails while the Node's kubelet version is not that of image. nodeCheck covers a missing Node.
 func (k Kubernetes) kubeletVersionCheck(image string) Check {
 	check := Check{Name: "kubelet version"}
 

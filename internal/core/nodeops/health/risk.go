@@ -130,9 +130,7 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	return sum
 }
 
-// risksOf looks one change up in the table risks. It returns the risk of every row that lists the changed setting, or
-// unknownRisk if no row does. A LowRisk row lists harmless fields, such as the labels in KubeNodeConfig, and is more
-// specific than a row for their whole document, so it is returned alone.
+// risksOf returns the risk of every row of the table risks that lists the changed setting, or unknownRisk if none does.
 func risksOf(change configchange.Change) []Risk {
 	// Adding or removing a whole document matches the rows of all its fields. If that may interrupt something, the
 	// document has more than low-risk fields, so those rows do not count.
@@ -148,7 +146,7 @@ func risksOf(change configchange.Change) []Risk {
 		case listed && !row.risk.LowRisk:
 			found = append(found, row.risk)
 		case listed && !ignoreLowRisk:
-			return []Risk{row.risk}
+			return []Risk{row.risk} // a LowRisk row lists single fields, and overrides a row for their whole document
 		}
 	}
 

@@ -35,12 +35,11 @@ type Worker struct {
 	Unchangeable bool
 }
 
-// WorkersOf converts Machines to Workers. A worker is Unchangeable if the plan reports that its config change cannot be
-// applied in place. A Talos version that is too old does not make it so: that version may be about to be raised, and a
-// replacement Machine would have it too.
+// WorkersOf converts Machines to Workers, and marks those whose config change the plan reports as impossible in place.
 func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 	unchangeable := map[string]bool{}
 	for _, row := range plan.Nodes {
+		// Too old a Talos version does not count: it may be about to be raised, and a new Machine would have it too.
 		unchangeable[row.Machine] = row.Reason == controlplanev1.ConfigNotApplicableReason
 	}
 
@@ -48,8 +47,7 @@ func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 }
 
 // Accepts reports whether Ichor performs a Cluster API update of workers in place. If it declines, Cluster API replaces
-// the Machines, which erases their disks. So if the user has any worker's changes only reported, Ichor accepts every
-// update that can be made in place: Cluster API then waits, and nothing changes.
+// the Machines, which erases their disks.
 func Accepts(tcp *controlplanev1.TalosControlPlane, update Update) bool {
 	onlyReported := func(w Worker) bool { return OnlyReported(tcp, w.Labels) }
 	needsReplacement := func(w Worker) bool { return w.Unchangeable || hasStrategyReplace(tcp, w.Labels) }
@@ -58,7 +56,7 @@ func Accepts(tcp *controlplanev1.TalosControlPlane, update Update) bool {
 	case !controlplane.ConfigChangesInPlace(update.Current, update.Desired):
 		return false
 	case slices.ContainsFunc(update.Workers, onlyReported):
-		return true
+		return true // the user wants nothing changed yet, and accepting makes Cluster API wait
 	default:
 		return !hasStrategyReplace(tcp, update.Labels) && !slices.ContainsFunc(update.Workers, needsReplacement)
 	}

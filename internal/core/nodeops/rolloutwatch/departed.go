@@ -48,35 +48,35 @@ func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 // failedChangeOf returns the FailedChanges entry for a Machine that still exists. failed is false if the Machine has no
 // failure, or if the user has since edited the change that failed.
 func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedChange, failed bool) {
-	known, wasKnown := c.FailedChanges[m.Name]
+	entry, hadEntry := c.FailedChanges[m.Name]
 	failure, stuck := failureOf(m)
 
 	switch {
-	case m.Deleting && wasKnown && (known.Stuck || failure.Kind != ""): // the deletion ends a stuck operation without a failure
-		return markMachineDeleted(c, known), true
+	case m.Deleting && hadEntry && (entry.Stuck || failure.Kind != ""): // the deletion ends a stuck operation without a failure
+		return markMachineDeleted(c, entry), true
 	case failure.Kind == "", m.Assessment.Supersedes(failure.Kind, failure.Goal) && !m.Deleting:
-		return known, false
+		return entry, false
 	}
 
-	// The goals of all Machines identify the failed change. Record them for a new failure, and renew them only while this
-	// node shows that the change is still desired. Otherwise, they may already be those of a later edit.
-	sameChange := wasKnown && known.Failure.Kind == failure.Kind && known.Failure.Goal == failure.Goal
+	// The goals of all Machines identify the failed change. Record them for a new failure. Later, update them only while
+	// this node's goal is still the failed one, because otherwise they may be those of a later edit.
+	sameChange := hadEntry && entry.Failure.Kind == failure.Kind && entry.Failure.Goal == failure.Goal
 	if !sameChange || m.Assessment.Goals[failure.Kind] == failure.Goal {
-		known = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
+		entry = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
 	}
 
-	known.Failure = failure
-	known.Stuck = stuck
+	entry.Failure = failure
+	entry.Stuck = stuck
 
 	if failure.Kind == nodeops.KindUpgrade {
-		known.Target = cmp.Or(known.Target, m.State.Record.Work.Target, m.Assessment.Target)
+		entry.Target = cmp.Or(entry.Target, m.State.Record.Work.Target, m.Assessment.Target)
 	}
 
 	if m.Deleting {
-		return markMachineDeleted(c, known), true
+		return markMachineDeleted(c, entry), true
 	}
 
-	return known, true
+	return entry, true
 }
 
 // stepsWithChange are those in which a node that is stuck has got the new image or config.
@@ -85,12 +85,12 @@ var stepsWithChange = []nodeops.Step{
 	nodeops.StepRecover, nodeops.StepHeal, nodeops.StepCanaryAfter,
 }
 
-// failureOf returns the failure of an image or a config on a Machine, or the zero value. An operation that is stuck
-// after the change counts too (stuck), except on a spot instance, which its provider may have reclaimed. A failed
-// reboot request does not count, because it concerns no other node.
+// failureOf returns the failure of an upgrade or a config change on a Machine, or the zero value. An operation that is
+// stuck after the change counts too, and sets stuck. A requested reboot never counts, because it concerns no other
+// node.
 func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	record := &m.State.Record
-	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed()
+	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed() // a spot instance can vanish by itself
 
 	switch {
 	case m.State.Failed() && m.State.Failure.Kind != nodeops.KindReboot:
@@ -125,11 +125,9 @@ func markMachineDeleted(c *nodeops.Cluster, change nodeops.FailedChange) nodeops
 	return change
 }
 
-// mayForget reports whether the failed change of a deleted Machine no longer matters. If another Machine has taken the
-// failure over, that is once a retry or an edit has cleared it there. Otherwise, the user must have edited the inputs,
-// and no remaining Machine may have the change or still want it.
+// mayForget reports whether the failed change of a deleted Machine no longer matters.
 func mayForget(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
-	if change.HandedOver {
+	if change.HandedOver { // another Machine has stored the failure, until a retry or an edit clears it there
 		return !change.RecordedOnAny(c.Machines)
 	}
 
@@ -139,6 +137,7 @@ func mayForget(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
 		return !m.Deleting && (!known || goal == change.Failure.Goal)
 	}
 
+	// The user must have edited the inputs, and no remaining Machine may have the change or still want it.
 	return change.Revision != c.Revision && successorOf(c, change) == nil && !slices.ContainsFunc(c.Machines, mayStillWantIt)
 }
 
@@ -165,7 +164,7 @@ func hasRolloutOf(m *nodeops.Machine, change *nodeops.FailedChange) bool {
 	return hasCurrentChange(m) && m.State.History.Trial.Rollout == change.Failure.Rollout
 }
 
-// inheritFailure picks a failure of a deleted Machine that no other has taken over, and has it stored on a successor.
+// inheritFailure finds a deleted Machine's failure that no other Machine stores yet, and blames a successor for it.
 func (w *watcher) inheritFailure() {
 	for _, name := range slices.Sorted(maps.Keys(w.FailedChanges)) {
 		change := w.FailedChanges[name]
@@ -189,17 +188,16 @@ func (w *watcher) inheritFailure() {
 	}
 }
 
-// inherited adapts the failure of a deleted Machine to its successor. Goals differ between Machines, so the failure
-// gets the successor's goal for the same change. What described only the deleted node, such as its failed check, is
-// reset.
+// inherited adapts the failure of a deleted Machine to the Machine that is to store it (successor). It resets what
+// described only the deleted node, such as the failed check.
 func inherited(machine string, change *nodeops.FailedChange, successor *nodeops.Machine) nodeops.Failure {
 	failure := change.Failure
-	failure.Goal = successor.Work().Goal
+	failure.Goal = successor.Work().Goal // each Machine has its own goal for the same change
 	failure.Check = ""
 	failure.Workload = nodeops.Workload{}
 	failure.Retest = nodeops.Retest{}
 
-	if hasRolloutOf(successor, change) {
+	if hasRolloutOf(successor, change) { // it already has the change, and must take it back
 		failure.Goal = successor.State.History.Trial.Goal
 		failure.Check = health.CheckTalos
 	}

@@ -26,9 +26,7 @@ func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	}
 }
 
-// StillWatched returns those of a node's changes that can still be taken back after it gets another, oldest first. A
-// change that may have repaired the node ends the watch of all before it, so that no take-back returns to a broken
-// config.
+// StillWatched returns those of a node's changes that can still be taken back after it gets another, oldest first.
 func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
@@ -38,7 +36,7 @@ func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 
 		switch {
 		case mayHaveRepaired:
-			watched = nil
+			watched = nil // taking back an even earlier change would return to a broken config
 		case each.Reversible() && v.recent[each.Rollout] && !v.FailedRollouts[each.Rollout]:
 			watched = append(watched, each)
 		}
@@ -73,8 +71,8 @@ func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	}
 }
 
-// FailedEarlier finds a change before this trial whose rollout has failed. It returns that change's trial, extended
-// with this one's goal and manifest records, so that one take-back to its last good config undoes both changes.
+// FailedEarlier returns the trial of an earlier change on the node whose rollout has failed. It adds the goal and the
+// manifest records of the latest trial, so that one take-back to the earlier last good config undoes both changes.
 func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found bool) {
 	i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.FailedRollouts[earlier.Rollout] })
 	if i < 0 {

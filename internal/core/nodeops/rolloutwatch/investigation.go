@@ -13,8 +13,7 @@ import (
 func reachable(m *nodeops.Machine) bool { return m.Assessment.Current.Version != "" }
 
 // evaluateInvestigations pauses a rollout (by setting Suspect) while a node tests whether the change caused a failure.
-// It fails the rollout if the same workload broke after the change on two nodes, even though reverting the change did
-// not bring it back: a revert does not repair all harm.
+// It fails the rollout if the same workload broke after the change on two nodes.
 func (w *watcher) evaluateInvestigations() {
 	type loss struct{ rollout, workload string }
 
@@ -35,6 +34,7 @@ func (w *watcher) evaluateInvestigations() {
 			w.Suspect = cmp.Or(w.Suspect, "on Machine "+m.Name+", "+trial.Investigation.Problem)
 		}
 
+		// These workloads stayed down after the revert. That does not clear the change: a revert cannot repair all harm.
 		for _, workload := range trial.Investigation.Unexplained {
 			key := loss{trial.Rollout, workload}
 			if other := lostOn[key]; other != "" && w.watchedAndDesired[trial.Rollout] {
@@ -46,11 +46,11 @@ func (w *watcher) evaluateInvestigations() {
 	}
 }
 
-// blame acts on a lasting symptom that the change on m may have caused, normally by failing its rollout. members are
-// all Machines with a watched change. If m is a spot instance, its provider may have reclaimed it instead. Unless most
-// changed workers have failed too, m then only reverts the change as a test, if it responds.
-func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
+// blame acts on a lasting symptom that the change on m may have caused, normally by failing its rollout. changed holds
+// all Machines with a watched change.
+func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, changed []*nodeops.Machine) {
 	problem := w.Symptoms[key].Problem
+	// If m itself fails and is a spot instance, its provider may have reclaimed it.
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
 
 	// A change of manifests can harm another node. But that node's failure proves nothing if it is an unreachable spot
@@ -64,17 +64,17 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 
 	switch {
 	case otherExcused: // the change is not to blame
-	case !mayBeReclaimed, w.mostWorkersFail(members):
+	case !mayBeReclaimed, w.mostWorkersFail(changed):
 		w.failWithEarlier(m, problem)
-	case reachable(m):
+	case reachable(m): // the spot instance reverts the change alone, as a test
 		w.toInvestigate[m.Name] = problem
 		w.Suspect = cmp.Or(w.Suspect, problem)
 	}
 }
 
 // mostWorkersFail reports whether several of the changed workers have failed, and more than have not.
-func (w *watcher) mostWorkersFail(members []*nodeops.Machine) bool {
-	workers := slices.DeleteFunc(slices.Clone(members), func(m *nodeops.Machine) bool { return m.ControlPlane })
+func (w *watcher) mostWorkersFail(changed []*nodeops.Machine) bool {
+	workers := slices.DeleteFunc(slices.Clone(changed), func(m *nodeops.Machine) bool { return m.ControlPlane })
 	failed := lists.Count(workers, func(m *nodeops.Machine) bool {
 		symptom := w.Symptoms[SymptomKey{symptomNode, m.Name}]
 

@@ -122,8 +122,7 @@ func (w *watcher) etcdFails(m *nodeops.Machine) bool {
 }
 
 // endpointMayPause reports whether an outage of the control-plane endpoint is expected, because an operation is
-// restarting an API server to which the endpoint may forward. A network change excuses the outage only if no other API
-// server could serve the endpoint.
+// restarting an API server to which the endpoint may forward.
 func (w *watcher) endpointMayPause() bool {
 	servers := w.Vitals.APIServers
 
@@ -133,9 +132,10 @@ func (w *watcher) endpointMayPause() bool {
 			return false
 		}
 
+		// A network change excuses the outage only if no other API server could serve the endpoint.
 		_, others := servers.Split(m.Name)
-		onlyWay := m.IsEndpoint || !slices.ContainsFunc(others, servers.Serves)
-		mayInterrupt := !m.Work().Light() && (m.Work().Impact != nodeops.ImpactNetwork || onlyWay)
+		noOtherServer := m.IsEndpoint || !slices.ContainsFunc(others, servers.Serves)
+		mayInterrupt := !m.Work().Light() && (m.Work().Impact != nodeops.ImpactNetwork || noOtherServer)
 		restarts := m.Busy() && mayInterrupt
 
 		// A load balancer may need a while to use its only backend again, so that outage can outlast the restart.
@@ -145,12 +145,11 @@ func (w *watcher) endpointMayPause() bool {
 	})
 }
 
-// add records a symptom, and how long it has lasted. changed is the Machine whose config change may have caused it, or
-// nil. A symptom counts against a rollout (SinceChange) only if a change is being watched, the symptom began after that
-// change, and no replacement of control-plane Machines explains it.
+// add records a symptom in w.Symptoms, and how long it has lasted, given the symptoms of the previous call (before).
+// changed is the Machine whose config change may have caused it, or nil.
 func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine, problem string) {
 	symptom, known := before[key]
-	if !known {
+	if !known { // a new symptom counts against a rollout, unless it predates the change or a Machine replacement explains it
 		predatesChange := changed == nil || (hasCurrentChange(changed) && slices.Contains(changed.State.History.Trial.PriorSymptoms, key.Name))
 		ofReplacement := key.Machine == "" && w.ControlPlaneChanging
 
@@ -169,7 +168,7 @@ func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine,
 
 	symptom.Problem = problem
 	symptom.Lasting = w.Now.Sub(symptom.Since) >= tolerance
-	symptom.SinceChange = symptom.SinceChange && w.lastChanged != nil
+	symptom.SinceChange = symptom.SinceChange && w.lastChanged != nil // only while some change is watched
 
 	w.Symptoms[key] = symptom
 }

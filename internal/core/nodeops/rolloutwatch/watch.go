@@ -65,8 +65,7 @@ func (v Verdict) RolloutOf(change nodeops.Change) string {
 	return cmp.Or(v.rollouts[string(change.Revision)], v.rollouts[change.Paths])
 }
 
-// ExistingSymptoms names the current symptoms of the cluster and of one node, for which its next change is not to
-// blame.
+// ExistingSymptoms names the current symptoms of the cluster and of one node, which its next change has not caused.
 func (v Verdict) ExistingSymptoms(orders Orders) []string {
 	var names []string
 
@@ -287,10 +286,10 @@ func (w *watcher) isWatched(trial *nodeops.Trial) bool {
 }
 
 // machineToBlame returns the Machine that was changed last among those whose change can have caused a symptom, or nil.
-func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
+func machineToBlame(key SymptomKey, changed []*nodeops.Machine) *nodeops.Machine {
 	var blamed *nodeops.Machine
 
-	for _, m := range members {
+	for _, m := range changed {
 		related := key.relatesTo(m)
 
 		if related && (blamed == nil || m.State.History.Trial.Time.After(blamed.State.History.Trial.Time)) {
@@ -333,9 +332,9 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	}
 }
 
-// needsUrgentRepair reports whether the pending work may bring back the Kubernetes API, which an earlier operation on
-// this control-plane node took down. The work is a requested reboot, or a config change with one. It must skip the
-// drain, because a drain needs the API.
+// needsUrgentRepair reports whether a requested reboot, or a config change with one, may bring back the Kubernetes API
+// after an earlier operation on this control-plane node took it down. Such work must skip the drain, which needs the
+// API.
 func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	rebootAfterInterruption := work.Kind == nodeops.KindReboot && m.State.Interrupted()
@@ -345,8 +344,7 @@ func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 }
 
 // urgent reports whether a Machine's pending revert or take-back skips the usual preconditions, which an unhealthy
-// cluster may never meet. Work with a reboot does so only if that node, its API server or its etcd member fails. Work
-// without one also does so for a symptom of the whole cluster, or if the config that it removes is known to be harmful.
+// cluster may never meet.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	knownHarmful := work.TakesBack() || w.RevertHasRepaired
@@ -354,7 +352,7 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	justifiesUrgency := func(key SymptomKey) bool { return w.justifiesUrgency(w.Symptoms[key], knownHarmful) }
 	nodeFails := justifiesUrgency(SymptomKey{symptomNode, m.Name})
 
-	if work.Reboots() {
+	if work.Reboots() { // a reboot is urgent only if this node, its API server or its etcd member fails
 		apiDown := justifiesUrgency(SymptomKey{Name: symptomEndpoint}) && !w.Vitals.APIServers.ServedBy(m.Name)
 		nodeDown := nodeFails && m.Unavailable
 		controlPlaneFails := m.ControlPlane && (apiDown || justifiesUrgency(etcdSymptom(m.Name)))
@@ -366,7 +364,7 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 		return true
 	}
 
-	for key := range w.Symptoms {
+	for key := range w.Symptoms { // without a reboot, a symptom of the whole cluster suffices too
 		if key.concernsCluster(m) && justifiesUrgency(key) {
 			return true
 		}
@@ -375,10 +373,10 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// justifiesUrgency reports whether a symptom lets a revert or a take-back skip the preconditions. The symptom must have
-// lasted. The revert itself may also be its cause, on a node that got it earlier. So unless the config to remove is
-// known to be harmful, a symptom that began during a watched change, or after a failed revert, does not count.
+// justifiesUrgency reports whether a symptom lets a revert or a take-back skip the preconditions. knownHarmful is true
+// if the config that it would remove is known to be harmful.
 func (w *watcher) justifiesUrgency(symptom Symptom, knownHarmful bool) bool {
+	// A symptom that began during a watched change or after a failed revert may stem from that very revert.
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
 	mayStemFromRevert := symptom.SinceChange || afterFailedRevert
 

@@ -12,7 +12,7 @@ import (
 )
 
 // checkEtcd blocks work that may stop the node's etcd member, unless etcd keeps its quorum without that member. Work
-// without a reboot also passes if losing the member would cost nothing. The only member reboots only with
+// without a reboot also passes if the cluster does not need the member. The only member reboots only with
 // allowDowntime.
 func (d Disruption) checkEtcd() nodeops.Blocker {
 	switch verdict := d.Etcd.MayReboot(d.Machine); {
@@ -34,13 +34,11 @@ func (d Disruption) checkEtcdUnlessSpare() nodeops.Blocker {
 	return d.checkEtcd()
 }
 
-// spareMember reports whether the cluster loses nothing if the node's etcd member stops. That holds for an unhealthy
-// member of an etcd that has quorum. While no API server serves, the cluster is down anyway, so it holds for any
-// unhealthy member, and for the only member.
+// spareMember reports whether the cluster loses nothing if the node's etcd member stops.
 func (d Disruption) spareMember() bool {
 	healthy := slices.ContainsFunc(d.Etcd.MembersOf(d.Machine), etcd.MemberState.Healthy)
 
-	if !slices.ContainsFunc(d.APIServers, d.APIServers.Serves) {
+	if !slices.ContainsFunc(d.APIServers, d.APIServers.Serves) { // the cluster is down anyway, so even the only member may stop
 		return !healthy || d.Etcd.Voters() == 1
 	}
 

@@ -77,7 +77,7 @@ func (d Disruption) CheckEtcd() nodeops.Blocker {
 
 // firstBlocker returns the result of the first rule that blocks the work. A rule whose fact was not read blocks too.
 func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
-	if urgent {
+	if urgent { // during an outage, a ready pod does not prove that its API server serves
 		d.APIServers = d.APIServers.GivenEndpointFails(d.EndpointDown)
 	}
 
@@ -100,8 +100,7 @@ func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// restoresAPI reports whether the work may bring an API server back: it is on a control-plane node whose server is
-// down.
+// restoresAPI reports whether the work is on a control-plane node whose API server is down, and so may bring it back.
 func (d Disruption) restoresAPI() bool { return d.ControlPlane && !d.APIServers.ServedBy(d.Machine) }
 
 // downtime blocks a reboot that causes an outage, unless the user allows downtime.

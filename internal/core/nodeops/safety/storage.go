@@ -55,14 +55,15 @@ func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
 // checkLastReplicas is the rule for urgent work: it blocks a reboot that would take a volume's last replica down. If
 // Longhorn cannot be read, it still lets a node whose API server is down reboot, because that may make it readable.
 func (d Disruption) checkLastReplicas() nodeops.Blocker {
-	if !d.Longhorn.Installed() && d.restoresAPI() {
+	if !d.Longhorn.Installed() && d.restoresAPI() { // Installed is also false if Longhorn is unreadable
 		return nodeops.Blocker{}
 	}
 
 	return blockerOfRepair(d.Longhorn.Repair(d.Request))
 }
 
-// checkOtherStorageServes is checkLastReplicas for the other storage systems.
+// checkOtherStorageServes blocks an urgent reboot that would interrupt a storage system other than Longhorn. If that
+// cannot be read, a node whose API server is down may still reboot, because that may make it readable.
 func (d Disruption) checkOtherStorageServes() nodeops.Blocker {
 	verdict := d.OtherStorage.Repair(d.Request)
 	if verdict.Result == storage.ResultUnknown && d.restoresAPI() {

@@ -93,8 +93,7 @@ func (w *Workers) Admit(machine string, work *nodeops.Work, budget Budget) nodeo
 }
 
 // admit checks one maxUnavailable limit, of the cluster or of a pool. Other workers count against it if they have a
-// lease entry or are unavailable. The unavailable ones do not block a worker that is unavailable itself. Work that
-// removes a harmful config ignores both unavailable and stuck workers, because that config may be why they fail.
+// lease entry or are unavailable. unavailable is true if this worker is unavailable itself.
 func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
 	const maxNamed = 5
 
@@ -109,11 +108,11 @@ func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUn
 	repairs := work.TakesBack() || work.Urgent() || (work.Reverts() && !work.Reboots())
 
 	switch {
-	case repairs && others-u.stuck < limit:
+	case repairs && others-u.stuck < limit: // the config to remove may be why others are stuck or unavailable
 		return nodeops.Blocker{}
 	case others >= limit:
 		return nodeops.Queued("other workers go first (maxUnavailableWorkers is %d)", limit)
-	case !unavailable && others+len(u.unavailable) >= limit:
+	case !unavailable && others+len(u.unavailable) >= limit: // work on an unavailable worker takes nothing more away
 		return nodeops.Blocked(controlplanev1.NodesUnavailableReason,
 			"maxUnavailableWorkers is %d, with %d already unavailable (%s); repair those Machines, or raise the limit",
 			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), maxNamed)]))

@@ -240,9 +240,8 @@ func newScheduler(input *Input) *scheduler {
 	return s
 }
 
-// tierOf returns a Machine's rank in the rollout. Lower tiers go first: the control plane, the pools' canary nodes,
-// then the pools. A worker is a canary with order.canary PerPool, until some node of its pool is healthy with the
-// change.
+// tierOf returns a Machine's rank in the rollout. Lower tiers go first: the control plane, canary nodes, then the
+// pools.
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():
@@ -250,7 +249,7 @@ func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	case m.ControlPlane:
 		return tierControlPlane
 	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[m.Proof(m.Work().Signature)]:
-		return tierCanary
+		return tierCanary // no node of its pool is healthy with the change yet
 	default:
 		return tierPools + m.Settings.PoolRank
 	}
@@ -265,9 +264,9 @@ func inOrder(a, b queued) int {
 		cmp.Compare(a.tier, b.tier),
 		cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
 		cmp.Compare(a.Assessment.Component, b.Assessment.Component),
-		trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
+		trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()), // no other node gets a change that is in doubt
 		trueFirst(a.pullsAfresh(), b.pullsAfresh()),
-		trueFirst(!a.RunsManager, !b.RunsManager),
+		trueFirst(!a.RunsManager, !b.RunsManager),  // the manager can then still take a harmful change back
 		a.postponedUntil.Compare(b.postponedUntil), // postponed work must starve no other
 		trueFirst(!a.HoldsVIP, !b.HoldsVIP),        // the virtual IP then moves only once
 		b.Created.Compare(a.Created),               // a new Machine with an older image is upgraded before it fills with workloads
@@ -275,8 +274,7 @@ func inOrder(a, b queued) int {
 	)
 }
 
-// awaitsSecondAttempt reports whether the node has reverted a change to test it, and is about to apply it again. No
-// other node should get it before.
+// awaitsSecondAttempt reports whether the node has reverted a change as a test, and is about to apply it again.
 func (m queued) awaitsSecondAttempt() bool {
 	return m.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone
 }
@@ -308,9 +306,7 @@ func (s *scheduler) count(m queued) {
 	}
 }
 
-// recordLease counts a Machine's existing or new lease entry, for the preconditions of the other Machines. Light work
-// on a worker takes one of the MaxLightOperations slots, unless the worker is its pool's canary node, and so does
-// urgent work without a reboot. All other work on workers counts against maxUnavailableWorkers.
+// recordLease counts a Machine's existing or new lease entry, for the preconditions of the other Machines.
 func (s *scheduler) recordLease(m queued) {
 	work := m.Work()
 
@@ -330,8 +326,9 @@ func (s *scheduler) recordLease(m queued) {
 		s.canaryMachines[m.Proof(work.Signature)] = m.Name
 	}
 
-	lightAfterCanary := work.Light() && m.tier != tierCanary
-	takesSlot := lightAfterCanary || (work.Urgent() && !work.Reboots())
+	// A worker either takes one of the MaxLightOperations slots, or counts against maxUnavailableWorkers.
+	lightAndNotCanary := work.Light() && m.tier != tierCanary
+	takesSlot := lightAndNotCanary || (work.Urgent() && !work.Reboots())
 
 	switch {
 	case m.ControlPlane:
@@ -418,13 +415,14 @@ func (s *scheduler) indexBlockers(m queued) {
 	}
 }
 
-// stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops
-// reverts, unless it has cut its node off: that node can never clear its failure, and the others still need the revert.
+// stop records that a Machine's failed or stuck operation stops all work of its kind.
 func (s *scheduler) stop(m queued, kind nodeops.Kind) {
 	s.stopped[kind] = m.Machine
 
+	// A failed config change also stops reverts. The exception is a change, other than a revert, that has cut its node
+	// off: that node can never clear its failure, and the other nodes still need the revert.
 	unreachable := m.Assessment.Current.Version == ""
-	cutOffByChange := unreachable && !m.State.History.Trial.Reverts // A revert that cuts its node off must stop other reverts.
+	cutOffByChange := unreachable && !m.State.History.Trial.Reverts
 
 	if kind == nodeops.KindConfig && !cutOffByChange {
 		s.revertsStopped = m.Machine

@@ -24,8 +24,7 @@ type Deletion struct {
 
 // NextDeletion returns the deleted Machine whose gates hook is to be removed next, once the gates are open. awaited is
 // a Machine whose deletion or reboot must finish first, so that the gates see one disruption at a time. rebooting names
-// a Machine with a reboot in progress, if any. A Machine whose Node is not ready waits for no other, because the others
-// may be waiting for its removal.
+// a Machine with a reboot in progress, if any.
 func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string) {
 	deletions = slices.SortedFunc(slices.Values(deletions), func(a, b Deletion) int {
 		return cmp.Or(trueFirst(a.HasGatesHook, b.HasGatesHook), trueFirst(a.NodeNotReady, b.NodeNotReady), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))
@@ -36,7 +35,7 @@ func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string)
 	}
 
 	first := deletions[0]
-	if first.NodeNotReady {
+	if first.NodeNotReady { // it waits for no other, because the others may be waiting for its removal
 		return first.Machine, ""
 	}
 

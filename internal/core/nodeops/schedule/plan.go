@@ -215,7 +215,7 @@ func warningsAbout(m *nodeops.Machine) (warnings []string) {
 // operationDelete is the Operation of a deleted Machine's row. No executor runs it.
 const operationDelete nodeops.Kind = "Delete"
 
-// deletionRow has no versions, because the node is no longer assessed.
+// deletionRow returns the row of a Machine that is being deleted. It has no versions: the node is no longer assessed.
 func deletionRow(m *nodeops.Machine) Row {
 	return Row{Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Operation: operationDelete, Description: "delete the Machine", Blocker: m.Deletion}
 }
@@ -258,7 +258,7 @@ func rowOf(admission Admission) Row {
 	return row
 }
 
-// hasCurrentFailure is false once the user has edited what failed, although the executor has yet to remove the failure.
+// hasCurrentFailure reports whether the Machine stores a failure of work that the user has not edited since.
 func hasCurrentFailure(m *nodeops.Machine) bool {
 	return m.State.Failed() && !m.Assessment.Supersedes(m.State.Failure.Kind, m.State.Failure.Goal)
 }
@@ -339,15 +339,13 @@ func (r Row) Sentence() string {
 	return sentence
 }
 
-// WithPath adds the upgrade path to a plan, with warnings about the releases ahead, and about lost workers that Cluster
-// API does not replace during the upgrade. While the upgrade waits, package unblock takes care of those workers.
+// WithPath adds the upgrade path to a plan, with warnings about the releases ahead, and about unavailable workers that
+// Cluster API does not replace during the upgrade. It omits the latter if upgradeWaits: package unblock then handles
+// them.
 func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgradeWaits bool) Plan {
 	p.Path = path.Route
 
-	var (
-		problems []string
-		lost     []string
-	)
+	var problems, lost []string
 
 	for i := range machines {
 		m := &machines[i]

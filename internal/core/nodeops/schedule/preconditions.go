@@ -30,7 +30,7 @@ type precondition func(*scheduler, queued) nodeops.Blocker
 // preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips
 // those that its own repair would otherwise wait for.
 var preconditions = []precondition{
-	(*scheduler).notHeld,              // Node operations must be activated, and no mode, strategy or lock label may forbid them.
+	(*scheduler).notProhibited,        // Node operations must be activated, and no mode, strategy or lock label may forbid them.
 	(*scheduler).notStopped,           // A change that has failed on one node must not reach another.
 	(*scheduler).notSuspected,         // A config change must wait until it is known whether it has caused a failure.
 	(*scheduler).connected,            // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
@@ -56,14 +56,15 @@ var preconditions = []precondition{
 
 // urgentPreconditions replace preconditions for urgent work. No harmful config can break any of them for good.
 var urgentPreconditions = []precondition{
-	(*scheduler).notHeld,          // No mode, strategy or lock label may forbid node operations.
+	(*scheduler).notProhibited,    // No mode, strategy or lock label may forbid node operations.
 	(*scheduler).repairNotStopped, // A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.
 	(*scheduler).notPostponed,     // Urgent work that had no effect must wait for its retry delay.
 	(*scheduler).urgentInTurn,     // Control-plane nodes that still serve the API must go one at a time, and before any worker reboots.
 	(*scheduler).safe,             // The cluster must not depend on the node's API server, etcd member or replicas.
 }
 
-func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Prohibition }
+// notProhibited blocks work while a setting forbids operations on the Machine, such as a lock or the mode PlanOnly.
+func (*scheduler) notProhibited(m queued) nodeops.Blocker { return m.Settings.Prohibition }
 
 // urgentInTurn orders urgent work. It interrupts one control-plane node at a time. A worker reboots only after the
 // control plane has reverted its own change and the Kubernetes API is back.
@@ -103,8 +104,7 @@ func holdsLease(machine string) nodeops.Blocker {
 	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
 }
 
-// notStopped blocks work while other work of its kind has failed or is stuck, unless it removes a config known to be
-// harmful.
+// notStopped blocks work while other work of its kind has failed or is stuck, unless it removes a harmful config.
 func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	stopped := s.stopped[m.Work().Kind]
 	if m.Work().Reverts() {
@@ -149,9 +149,7 @@ func (s *scheduler) connected(m queued) nodeops.Blocker {
 	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
 }
 
-// notPostponed blocks postponed work until its retry is due, unless the work has become urgent since. All postponed
-// reboots wait for the latest of their retry times (s.retryAt). Otherwise, nodes whose drains are blocked would take
-// turns, and pods would be evicted without a pause.
+// notPostponed blocks postponed work until its retry is due, unless the work has become urgent since.
 func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	postponed := m.State.History.Postponed
 	until := m.PostponedUntil()
@@ -160,6 +158,7 @@ func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	case until.IsZero(), work.Urgent() && !postponed.Urgent:
 		return nodeops.Blocker{}
 	case work.Reboots() && !work.Urgent():
+		// Wait for the latest retry of all reboots, or nodes with blocked drains would take turns evicting pods.
 		until = s.retryAt
 	}
 
@@ -333,8 +332,7 @@ func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 var noFreeSlot = nodeops.Queued("other workers go first")
 
 // withinBudget limits how many workers work at once: MaxLightOperations if the work interrupts nothing, else
-// maxUnavailableWorkers of the cluster and of the pool. The second is one of safety.Rules. It is applied here too, so
-// that it counts the grants of this pass, and spares the costly reads.
+// maxUnavailableWorkers of the cluster and of the pool.
 func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	if m.ControlPlane {
 		return nodeops.Blocker{}
@@ -344,6 +342,7 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 		return blockIf(len(s.slotHolders) >= MaxLightOperations, noFreeSlot)
 	}
 
+	// safety.Rules check this too. Checking it here counts the grants of this pass, and spares their costly reads.
 	return s.workers.Admit(m.Name, m.Work(), safety.Budget{
 		Limit: s.Spec.MaxUnavailableWorkers, PoolLimit: m.Settings.PoolMaxUnavailable, Pool: m.Settings.Pool, Unavailable: m.Unavailable,
 	})

@@ -18,8 +18,8 @@ type Queue struct {
 	waits map[string]bool
 }
 
-// Update frees the slot of a Machine whose light work is done, and accepts one whose light work is still running. For
-// any other state it returns false, after which the caller must drop the Queue and read all Machines again.
+// Update tells the Queue the new state of a Machine, and frees its slot if its light work is done. It returns false for
+// anything but running or finished light work. The caller must then drop the Queue and read all Machines again.
 func (q *Queue) Update(m *nodeops.Machine) bool {
 	hasSlot := q.scheduler.slotHolders[m.Name]
 	healthy := !m.Unavailable && m.Unhealthy == "" && !m.Assessment.Problem.Blocks()
@@ -30,7 +30,7 @@ func (q *Queue) Update(m *nodeops.Machine) bool {
 		return false
 	case m.Leased:
 		return hasSlot
-	case m.Work().Pending():
+	case m.Work().Pending(): // new work, which the Queue does not have
 		return false
 	default:
 		delete(q.scheduler.slotHolders, m.Name)

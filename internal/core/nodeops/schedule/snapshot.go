@@ -28,8 +28,7 @@ type SnapshotRecord struct {
 }
 
 // With returns the record after a snapshot has been stored. upgrade identifies the upgrade that the snapshot precedes,
-// and is empty for a scheduled snapshot. The first and the latest snapshot of an upgrade are pinned, which keeps
-// retention from deleting them.
+// and is empty for a scheduled one. An upgrade's first and latest snapshots are pinned, so that retention keeps them.
 func (r SnapshotRecord) With(name string, taken time.Time, upgrade string) SnapshotRecord {
 	r.EtcdSnapshotStatus = controlplanev1.EtcdSnapshotStatus{Name: name, LastSuccessTime: metav1.NewTime(taken)}
 

@@ -16,14 +16,12 @@ func (s *scheduler) awaitsDrain(m queued) bool {
 	case m.State.Running():
 		return m.State.Record.Step.BeforeDrain()
 	default:
-		return !s.notHeld(m).Blocks() && !s.inWindow(m).Blocks()
+		return !s.notProhibited(m).Blocks() && !s.inWindow(m).Blocks()
 	}
 }
 
 // TaintChanges returns the Nodes that are to gain (true) or lose (false) the taint that steers evicted pods away from
-// nodes that are drained later. A Node that awaits its drain gains the taint when another node is about to be drained.
-// It keeps the taint between two operations, unless the rollout has stalled on postponed work. tainted tells for each
-// existing Node whether it has the taint now.
+// nodes that are drained later. tainted tells for each existing Node whether it has the taint now.
 func TaintChanges(admissions []Admission, tainted map[string]bool) map[string]bool {
 	operates := func(a Admission) bool { return a.Granted || a.Machine.Leased }
 	drainAhead := slices.ContainsFunc(admissions, func(a Admission) bool { return operates(a) && a.AwaitsDrain })
@@ -31,6 +29,8 @@ func TaintChanges(admissions []Admission, tainted map[string]bool) map[string]bo
 	stalled := slices.ContainsFunc(admissions, postponed) && !slices.ContainsFunc(admissions, operates)
 	changes := map[string]bool{}
 
+	// A Node that awaits its drain gains the taint when another is about to be drained. It then keeps the taint between
+	// operations, unless the rollout has stalled.
 	for _, a := range admissions {
 		has, exists := tainted[a.Machine.NodeName]
 		gains := drainAhead && !operates(a)

@@ -25,9 +25,9 @@ type Result struct {
 	RevertedObjects nodeops.RevertedObjects
 }
 
-// After returns the state to store once the executor has performed d.Action. d.State is the state that Next proposed,
-// and o.State is the one on the Machine now. They are equal only for an action that must not be repeated, for which the
-// executor stores d.State before the call. If the result is Expired, o.State must be the state from before that.
+// After returns the state to store once the executor has performed d.Action. d.State is the state that Next proposed.
+// o.State is the one on the Machine now, which is already d.State for an action that must not be repeated. If the
+// result is Expired, the call was never made, and o.State must be the state from before d.State was stored.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests
@@ -55,8 +55,7 @@ func afterExpiry(o *Operation, problem string) nodeops.State {
 	return waiting.State // the deadline calls for a rollback, which needs a new decision
 }
 
-// afterFailure returns the state after a failed action. Unless the action has its own rule, it is retried until the
-// deadline.
+// afterFailure returns the state after a failed action. Most actions are retried until the step's deadline.
 func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// MoveVIP and RestartKubelet may have restarted the kubelet although the call failed, so the attempt counts toward their limits.
 	o.State.Record.VIPHandovers = d.State.Record.VIPHandovers
@@ -88,8 +87,7 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	return retryUntilDeadline(o, result.Error)
 }
 
-// retryUntilDeadline stays at the step with the problem as its message. After the deadline, the step's Overdue rule
-// applies.
+// retryUntilDeadline stays at the step and reports the problem. After the deadline, it applies the step's Overdue rule.
 func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 	if !o.State.Running() {
 		return o.State // the call that would have started the operation was not recorded
@@ -108,7 +106,7 @@ func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
-		// The images are fresh now, except for an installer that the pull has skipped because the upgrade is installed.
+		// The pull has replaced the old images, unless it skipped the installer because the upgrade is installed.
 		if !o.upgradeInstalled() {
 			o.State.History.MustPullAfresh = false
 		}
@@ -135,9 +133,9 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 }
 
 // afterRejection postpones or fails the work if the node has rejected an install, a reboot or a config. final is false
-// if the step should instead be retried. Those calls store their step first, so an unchanged step shows that the
-// rejection came from an earlier call, such as a pull.
+// if the step should instead be retried.
 func afterRejection(o *Operation, d Decision, result Result) (state nodeops.State, final bool) {
+	// These calls store their step first. If it is not stored, the node rejected an earlier call, such as a pull.
 	work := &d.State.Record.Work
 	storedBeforeCall := o.State.Record.Step == d.State.Record.Step
 	changesNode := actionIs[Reboot](d.Action) || actionIs[Try](d.Action) || actionIs[Revert](d.Action)
@@ -146,7 +144,7 @@ func afterRejection(o *Operation, d Decision, result Result) (state nodeops.Stat
 	case !result.Rejected: // the call may have had its effect
 	case actionIs[Install](d.Action) && !storedBeforeCall:
 		return o.postpone("failed to prepare the install of %s: %s", work.Installer, result.Error), true
-	case actionIs[Install](d.Action):
+	case actionIs[Install](d.Action): // even a failed installer may have changed the default boot entry
 		o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: o.State.Record.Before.BootID, Work: *work, Unconfirmed: true, Failed: true}
 
 		return o.fail("failed to install %s: %s", work.Installer, result.Error), true

@@ -35,9 +35,8 @@ var (
 	canaryUnserved = Consequence{"A change to the scheduler or the controller manager is taken back after the try timeout. Any other operation is stuck", handleCanaryUnavailable}
 )
 
-// handleCanaryUnavailable handles a canary pod that cannot be created or read. A change of the scheduler or the
-// controller manager can cause that, so such a change fails once the problem has lasted for the try timeout. Any other
-// operation becomes stuck.
+// handleCanaryUnavailable handles a canary pod that cannot be created or read. A change of the scheduler or controller
+// manager can cause that, so it fails once the problem has lasted for the try timeout. Other operations become stuck.
 func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
 	if len(s.Record.Work.LeaderElected) == 0 || !o.canTakeBack() {
@@ -52,16 +51,14 @@ func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	return failInService(o, s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
 }
 
-// needsCanary reports whether the work is tested with the canary pod, which normally runs on the first node of each
-// pool. A revert of a recent change, or on a failing node, is not tested: the node is probably broken, so the run
-// before the change would only time out.
+// needsCanary reports whether the work is tested with the canary pod. Normally, only the first node of each pool is.
 func needsCanary(o *Operation, work *nodeops.Work) bool {
+	// A node that reverts a recent change, or has a symptom, is probably broken, so the first run would only time out.
 	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.LastGoodConfig
 	repairs := work.Reverts() && (justChanged || o.Orders.NodeHasSymptom)
 
-	// Only the leaders of the scheduler and the controller manager do work, and any node may lead. So a change to them is
-	// tested on every control-plane node. A Kubernetes upgrade tests them only on the last node, when every possible
-	// leader has the new version.
+	// The scheduler and the controller manager work only on the node that leads them, so test their changes on every
+	// control-plane node. In a Kubernetes upgrade, test only the last, when every possible leader has the new version.
 	testsLeaders := len(work.LeaderElected) > 0 && (work.Component == "" || o.LastToUpgrade)
 	untested := !o.ProvenInPool || testsLeaders
 
@@ -97,7 +94,8 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 		case check.Problem == "":
 			worked = append(worked, check.Name)
 		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
-			s.Record.Canary.PassedBefore = []string{check.Name} // the scheduler may lead on a changed node, so a failure must count later
+			// The leading scheduler may be on another node that already has the change, so require this check afterwards.
+			s.Record.Canary.PassedBefore = []string{check.Name}
 
 			return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 		case check.Name == nodeops.CanaryStart:
@@ -122,7 +120,7 @@ func canaryAfterStep(o *Operation) Decision {
 
 	switch {
 	case o.mustYieldToRevert(), o.superseded():
-		s.Record.Verified = false
+		s.Record.Verified = false // untested, so the change does not count as proven
 
 		return storeOnly(s.End())
 	case !o.Verdict.RunsCanary(o.Settings.Canary, &s.Record.Work):
@@ -180,7 +178,7 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 		canary.FailedCheck = result[newlyFailed].Name
 	}
 
-	if canary.Runs <= maxCanaryRuns {
+	if canary.Runs <= maxCanaryRuns { // Runs includes the one before the change
 		return s.At(nodeops.StepCanaryAfter, o.Now)
 	}
 

@@ -68,16 +68,15 @@ func applyStep(o *Operation) Decision {
 // maxHandovers is how often one operation tries to move a virtual IP.
 const maxHandovers = 2
 
-// moveVIPStep hands the virtual IP to another node before the change. Each attempt restarts the kubelet, so it waits
-// for the node in between. If the node still holds the address, the change fails, unless it is a revert or the user
-// insists.
+// moveVIPStep hands the virtual IP to another node, and then starts try mode. If the node still holds the address after
+// maxHandovers attempts, the change fails, unless it is a revert or the user insists.
 func moveVIPStep(o *Operation) Decision {
 	s := o.State
 
 	switch problem := cmp.Or(o.whyUnsafe(), o.worstProblem().Problem); {
 	case o.keepsNewConfig():
 		return storeOnly(s.At(nodeops.StepVerify, o.Now))
-	case problem != "":
+	case problem != "": // each attempt restarts the kubelet
 		return o.wait("waiting for the node: %s", problem)
 	case o.HoldsVIP && s.Record.VIPHandovers < maxHandovers:
 		s.Record.VIPHandovers++
@@ -95,8 +94,7 @@ func startTry(o *Operation, s nodeops.State) Decision {
 }
 
 // tryStep runs while the node has the config in try mode, in which Talos undoes it after a timeout unless Ichor
-// confirms it. The step confirms the config once the node has stayed healthy, and undoes it if it harms the node. After
-// the confirmation, keepsNewConfig is true, and the step ends.
+// confirms it. The step confirms the config once the node has stayed healthy, and undoes it if it harms the node.
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
@@ -106,7 +104,7 @@ func tryStep(o *Operation) Decision {
 	switch {
 	case o.TakesBack():
 		return storeOnly(o.State.At(nodeops.StepUndo, o.Now))
-	case o.keepsNewConfig() && o.State.Record.Work.Urgent():
+	case o.keepsNewConfig() && o.State.Record.Work.Urgent(): // in these three cases, the config has been confirmed
 		return storeOnly(o.State.At(nodeops.StepRecover, o.Now))
 	case o.keepsNewConfig() && problem.Problem != "" && !insisted:
 		return storeOnly(o.State.At(nodeops.StepVerify, o.Now))
@@ -120,6 +118,7 @@ func tryStep(o *Operation) Decision {
 		return handleProblemInTry(o, problem)
 	}
 
+	// The node is healthy now, so an earlier probe failure no longer counts as lasting.
 	o.State.Record.ProbeFailingSince = time.Time{}
 	o.State.Record.Harm.Probe = false
 
@@ -131,9 +130,8 @@ func tryStep(o *Operation) Decision {
 	return storeOnly(s)
 }
 
-// handleProblemInTry records a problem that the node did not have before the change, keeping the worst as the Harm. It
-// undoes the change at once for a crash or a lasting probe failure. Other problems usually pass once components
-// restart.
+// handleProblemInTry handles a new problem of a node in try mode, and records the worst so far as the Harm. It undoes
+// the change at once for a crash or a lasting probe failure. It waits for other problems, which restarts often cause.
 func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	problem.Severity = severityOf(o, problem)
 	s, probeFails := trackProbes(o, whileUnhealthy(o, "%s", problem.Problem))
@@ -164,11 +162,10 @@ func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	}
 }
 
-// severityOf returns the severity of a problem, but does not count an expected crash as one. Components crash during a
-// Kubernetes CA rotation, and if the kubelet restarts with them, until it has stopped the old pods that hold their
-// ports.
+// severityOf returns the severity of a problem, but lowers that of an expected crash to Failing.
 func severityOf(o *Operation, problem health.Check) health.Severity {
 	work := &o.State.Record.Work
+	// Components crash during a Kubernetes CA rotation, and while a restarted kubelet has yet to stop their old pods.
 	portInUse := slices.Contains(work.OtherComponents, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
 
 	if work.RotatesKubernetesCA() || portInUse {
@@ -179,11 +176,11 @@ func severityOf(o *Operation, problem health.Check) health.Severity {
 }
 
 // trackProbes records since when failing probes have been the node's only problem, and reports whether that has lasted
-// for Timing.Tolerance. While other checks fail too, a restarting component may explain the probes. An unavailable
-// workload cannot explain them, so it is ignored.
+// for Timing.Tolerance.
 func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 	checks := o.requiredChecks()
 	probeProblem := slices.ContainsFunc(checks, func(check health.Check) bool { return check.Problem != "" && check.Probe })
+	// While other checks fail, a restarting component may explain the probes. An unavailable workload cannot.
 	otherProblem := slices.ContainsFunc(checks, func(check health.Check) bool {
 		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
 	})
@@ -222,8 +219,7 @@ func handleOtherConfig(o *Operation) Decision {
 const maxUnconfirmed = 3
 
 // undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is
-// investigated or blamed. If not, the manager was probably down, so the change gets up to maxUnconfirmed attempts. It
-// fails at once if it may be what stopped the manager, which can depend on a control-plane node of this cluster.
+// investigated or blamed. If not, the manager was probably down, so the change gets up to maxUnconfirmed attempts.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
@@ -234,8 +230,8 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 		return o.State.At(nodeops.StepUndo, o.Now)
 	}
 
+	// The manager may depend on this control-plane node. A change that may have stopped it gets no second attempt.
 	s := o.State.WithRetry(o.State.Record.Work)
-
 	harmless := s.Record.Work.Reverts() || s.Record.Work.Purpose == nodeops.PurposeRotateCA
 	mayHaveStoppedManager := o.Disruption.ControlPlane && !harmless && !o.ExternalManager
 
@@ -248,8 +244,7 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 }
 
 // likeliestHarm returns the best explanation of why a config in try mode did not pass, or the zero value. It prefers a
-// recorded crash, then a current problem, then a lesser recorded problem. If try mode timed out and Talos undid the
-// change, the manager was not watching. Only a crash then counts, because a lesser problem may have ended unseen.
+// recorded crash, then a current problem, then a lesser recorded problem.
 func likeliestHarm(o *Operation) nodeops.Harm {
 	recorded := o.State.Record.Harm
 	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsNewConfig()
@@ -257,7 +252,7 @@ func likeliestHarm(o *Operation) nodeops.Harm {
 	switch {
 	case recorded.Severity >= health.Restarting: // a component kept exiting
 		return recorded
-	case managerWasAway:
+	case managerWasAway: // Talos undid the change unobserved, so a lesser problem may have ended before that
 		return nodeops.Harm{}
 	case o.runsNewConfig():
 		return cmp.Or(nodeops.HarmOf(o.worstProblem()), recorded)

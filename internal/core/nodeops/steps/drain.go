@@ -74,9 +74,9 @@ func drainStep(o *Operation) Decision {
 	}
 }
 
-// registerNode handles a deleted Node. A kubelet registers only when it starts, so it restarts the kubelet a few times,
-// with pauses. If that fails, the operation goes on once Kubernetes has removed the Node's pods, leaving nothing to
-// drain.
+// registerNode handles a Node that has been deleted. It restarts the kubelet a few times, with pauses, because a
+// kubelet registers only at its start. If that fails, the operation goes on once Kubernetes has removed the Node's
+// pods.
 func registerNode(o *Operation) Decision {
 	s := o.State.WithMessage("its Node has been deleted; restarting the kubelet, so that it registers again")
 
@@ -109,8 +109,7 @@ func evictPods(o *Operation) Decision {
 	return Decision{o.State.WithMessage("%s", o.DrainWaitsFor), Drain{}}
 }
 
-// stopStorageStep evicts Longhorn's own pods, as long as the safety rules allow that. It then starts the install or the
-// reboot.
+// stopStorageStep evicts Longhorn's own pods while the safety rules allow it, and then starts the install or reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned, o.NodeMissing && podsRemain(o):

@@ -22,8 +22,7 @@ func fallbackEndangersEtcd(o *Operation) bool {
 }
 
 // mustDropFallback reports whether to turn Talos' fallback to the previous image off now. Doing so may overwrite that
-// image, so it needs a sign that etcd has converted its data: a member reports the new storage version, or the only
-// member has run since the upgrade.
+// image, so it waits for a sign that etcd has converted its data to the new version.
 func mustDropFallback(o *Operation) bool {
 	record := &o.State.Record
 	hasNewData := func(member EtcdVersions) bool { return member.hasDataNewerThan(previousEtcd(o)) }
@@ -36,8 +35,7 @@ func mustDropFallback(o *Operation) bool {
 	return fallbackEndangersEtcd(o) && converted && due
 }
 
-// dropFallback decides to turn off Talos' fallback to the previous image, and forgets that image, so that Ichor never
-// boots it.
+// dropFallback decides to turn off Talos' fallback, and forgets the previous image, so that Ichor never boots it.
 func dropFallback(s nodeops.State) Decision {
 	s.Record.FallbackDropped = true
 	s.Record.FallbackKept = nodeops.FallbackKept{}

@@ -27,9 +27,9 @@ func (o *Operation) fail(format string, args ...any) nodeops.State {
 	return o.abandon(o.State.WithFailure(format, args...))
 }
 
-// failInService handles harm that shows once the node is back in service, and ends the operation. A config change is
-// investigated or taken back. An upgrade or a reboot only stops the rollout, because a rollback would reboot a node
-// that runs workloads again.
+// failInService ends an operation whose harm shows only once the node is back in service. A config change is
+// investigated or taken back. Other work only stops the rollout: a rollback would reboot a node that runs workloads
+// again.
 func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	const remedy = "cordon the Node if its workloads are affected"
 
@@ -105,11 +105,10 @@ func backOff(o *Operation, format string, args ...any) nodeops.State {
 const restoreGrace = 30 * time.Second
 
 // abort ends the operation at the user's request, and stops the rollout so that the work does not start again. It still
-// undoes a config in try mode, uncordons the Node and runs the after-reboot hook. If the operation is already at one of
-// the last two, it skips that step only if it hangs although the Kubernetes API is up.
+// undoes a config in try mode, uncordons the Node and runs the after-reboot hook.
 func abort(o *Operation) nodeops.State {
 	s := o.State
-	if !s.Record.CleanupOnly {
+	if !s.Record.CleanupOnly { // a deferred cleanup has no rollout to stop
 		s = s.WithFailure("%s", prose.WithCause("the operation was aborted at step "+string(s.Record.Step), s.Record.Message))
 	}
 
@@ -121,7 +120,7 @@ func abort(o *Operation) nodeops.State {
 	switch s.Record.Step {
 	case nodeops.StepTry:
 		return s.At(nodeops.StepUndo, o.Now)
-	case nodeops.StepRestore:
+	case nodeops.StepRestore: // skip the uncordon only if it hangs although the Kubernetes API is up
 		s.Record.StorageBaseline = nil
 
 		if o.elapsed() < restoreGrace || o.Verdict.EndpointFails {
@@ -129,7 +128,7 @@ func abort(o *Operation) nodeops.State {
 		}
 
 		return finishWithHook(o, s)
-	case nodeops.StepAfterHook:
+	case nodeops.StepAfterHook: // likewise for the hook
 		s.Record.StorageBaseline = nil
 
 		if !s.Record.Stuck || o.Verdict.EndpointFails {
@@ -148,8 +147,8 @@ func abort(o *Operation) nodeops.State {
 
 func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 
-// afterRestore continues once the Node is uncordoned: first with the after-reboot hook, then with the wait for
-// Longhorn, then with the tests.
+// afterRestore continues once the Node is uncordoned: with the after-reboot hook, the wait for Longhorn, then the
+// tests.
 func afterRestore(o *Operation) nodeops.State {
 	if o.State.Record.Hooks.InProgress() || o.State.Record.StorageBaseline == nil || o.Deleting {
 		return finishWithHook(o, o.State)
@@ -167,8 +166,8 @@ func healStep(o *Operation) Decision {
 
 	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.StorageBaseline)
 
-	// Longhorn may only recover after the node's next change or another Machine's deletion. Both wait for this operation,
-	// so it gives way to them in the end. They have their own safety checks.
+	// Longhorn may need the node's next change, or another Machine's deletion, to recover. Both wait for this operation,
+	// so after a while it fails to let them start. They have their own safety checks.
 	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.RetryDelay
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 

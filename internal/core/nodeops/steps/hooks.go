@@ -37,8 +37,7 @@ func awaitedJob(o *Operation) nodeops.Job {
 	return o.Jobs[nodeops.HookAfterReboot]
 }
 
-// beforeHookStep runs the Job of hooks.beforeDrain. It comes before the safety checks, which a slow Job would make
-// stale.
+// beforeHookStep runs the Job of hooks.beforeDrain. It precedes the safety checks, which a slow Job would make stale.
 func beforeHookStep(o *Operation) Decision {
 	switch {
 	case !o.State.Record.Hooks.InProgress():
@@ -56,7 +55,7 @@ func startHooks(o *Operation) Decision {
 	s := o.State
 
 	switch {
-	case o.Disruption.NeverServed, !o.Settings.HasHooks():
+	case o.Disruption.NeverServed, !o.Settings.HasHooks(): // without an API server, no Job can run
 		return storeOnly(s.At(nodeops.StepPrepare, o.Now))
 	case o.TemplateProblem != "":
 		return o.wait("%s", o.TemplateProblem)

@@ -21,21 +21,18 @@ func (o *Operation) isSecondAttempt() bool {
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// relevantOutages returns the workload outages that count against the operation. One that needs no investigation always
-// does. In an investigation's second attempt, other workloads count only if they failed in the first and recovered
-// without the change. In try mode, an undo is cheap, so every outage counts. Later, only those that the operation may
-// have caused do.
+// relevantOutages returns the workload outages that count against the operation.
 func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
 	return slices.DeleteFunc(slices.Clone(o.Outages), func(outage nodeops.Outage) (irrelevant bool) {
 		switch {
 		case outage.NeedsNoInvestigation():
-			return false
+			return false // such as a system DaemonSet, which always counts
 		case o.isSecondAttempt() && !record.Trial.Investigation.IsSuspect(outage.Workload):
-			return true
+			return true // a second attempt tests only what failed in the first, and recovered without the change
 		case record.Step == nodeops.StepTry && o.canTakeBack():
-			return outage.Unreadable
+			return outage.Unreadable // an undo is cheap in try mode, so every known outage counts
 		default:
 			return !outage.MayBeFromOperation
 		}
@@ -43,8 +40,7 @@ func (o *Operation) relevantOutages() nodeops.Outages {
 }
 
 // investigationOf returns the investigation to run before the change is blamed for the harm, or the zero value if it is
-// blamed at once. Two kinds of harm may have another cause: the loss of an interruptible node, and the first failure of
-// applications on an otherwise healthy node.
+// blamed at once. Only harm that often has another cause is investigated.
 func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
 	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
@@ -58,9 +54,9 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	switch nodeLost := o.Unreachable != "" || o.Node.GoingDown; {
 	case !o.canTakeBack():
 		return nodeops.Investigation{}
-	case nodeLost && record.Trial.MayBeReclaimed():
+	case nodeLost && record.Trial.MayBeReclaimed(): // the provider may have reclaimed a spot instance
 		return investigation
-	case onlyApplications && !o.isSecondAttempt():
+	case onlyApplications && !o.isSecondAttempt(): // applications on a healthy node also fail by themselves
 		investigation.Key = record.Work.Key
 		investigation.Suspects = o.relevantOutages().Workloads()
 
@@ -70,9 +66,8 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// investigateOrBlame handles a problem (harm) that a node has with a config change. If the problem may have another
-// cause, it records an Investigation, in which this node alone reverts the change and then applies it again, to see
-// whether the problem follows the change. Otherwise it blames the change at once, which stops the rollout.
+// investigateOrBlame handles harm that a node shows with a config change. If it may have another cause, this node alone
+// reverts and repeats the change as a test (Investigation). Otherwise, the change is blamed, which stops the rollout.
 func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
@@ -93,8 +88,7 @@ func mustCompare(o *Operation, s nodeops.State) bool {
 	return (undone || takenBack) && trial.Goal == s.Record.Work.Goal && !o.State.Abort
 }
 
-// startCompare starts to wait for the suspects, which are the workloads that failed with the change. Each leaves the
-// record once it has recovered.
+// startCompare enters StepCompare, to see whether the workloads that failed with the change now recover without it.
 func startCompare(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
 	s.Record.Workloads = s.History.Trial.Investigation.Suspects
@@ -117,9 +111,8 @@ func compareStep(o *Operation) Decision {
 	}
 }
 
-// endComparison ends the operation, after which the scheduler grants the second attempt. Workloads that still fail
-// without the change move to Unexplained. Those that have recovered, or cannot be read, stay in Suspects, and the
-// second attempt checks them.
+// endComparison ends the operation that undid a change as a test, so that the second attempt can start. Workloads that
+// still fail without the change move to Unexplained. The others stay in Suspects, which the second attempt checks.
 func endComparison(o *Operation, _ string) nodeops.State {
 	s := o.State
 	investigation := &s.History.Trial.Investigation

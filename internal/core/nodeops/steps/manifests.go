@@ -19,8 +19,7 @@ import (
 func (o *Operation) PendingSync() nodeops.ManifestSync { return withPendingSync(o).History.Sync }
 
 // withPendingSync updates History.Sync, which lists what must still be done so that the cluster's objects match the
-// node's manifests. Once the node keeps a new config, its changed manifests are to be applied. Talos may already create
-// their objects in try mode, so those are recorded, and are to be reverted if the change is undone.
+// node's manifests.
 func withPendingSync(o *Operation) nodeops.State {
 	s := o.State
 	record := &s.Record
@@ -29,7 +28,7 @@ func withPendingSync(o *Operation) nodeops.State {
 
 	switch {
 	case !work.SyncsManifests(), record.Manifests.QueuedForWork == work.Key: // nothing is left to record
-	case o.keepsNewConfig(), record.Step == nodeops.StepSync:
+	case o.keepsNewConfig(), record.Step == nodeops.StepSync: // the config is confirmed, so its manifests are to be applied
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
 			sync.ToRevert = objectsToRevert(o, &s, sync.Before.Objects)
@@ -39,9 +38,9 @@ func withPendingSync(o *Operation) nodeops.State {
 		record.Manifests = nodeops.ManifestProgress{QueuedForWork: work.Key}
 		s.History.Sync = sync.Including(s.History.Sync)
 	case o.Proven: // Another node is healthy with the change and needs its objects, so an undo on this node must not revert them.
-	case o.runsNewConfig() && len(o.Manifests.Objects) > 0:
+	case o.runsNewConfig() && len(o.Manifests.Objects) > 0: // Talos already creates objects in try mode
 		record.Manifests.TriedObjects = o.Manifests.Objects
-	case record.Step == nodeops.StepRecover && len(record.Manifests.TriedObjects) > 0:
+	case record.Step == nodeops.StepRecover && len(record.Manifests.TriedObjects) > 0: // undone, so revert those objects
 		tried := nodeops.Without(record.Manifests.TriedObjects, record.Before.Manifests.Objects)
 		sync.ToRevert = objectsToRevert(o, &s, tried)
 		record.Manifests.TriedObjects = nil
@@ -184,17 +183,15 @@ func unchangedDownloads(o *Operation) []string {
 	return names
 }
 
-// withManifestWorkloads records the workloads that the manifests update, once, before the first sync changes them. The
-// operation does not wait for a New workload, which had no available pod. The first node with the change checks such a
-// workload between operations instead.
+// withManifestWorkloads records the workloads that the manifests update, so that the operation waits for them.
 func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	recorded := slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests })
 
 	for _, w := range o.Workloads {
 		switch {
-		case w.New && !o.Proven:
+		case w.New && !o.Proven: // it had no available pod, so only the first node checks it, after the operation
 			s = s.Awaiting(nodeops.Outages{{Workload: w}})
-		case !w.New && !recorded:
+		case !w.New && !recorded: // record them only once, before the first sync changes them
 			s.Record.Workloads = append(slices.Clip(s.Record.Workloads), w)
 		}
 	}
@@ -203,12 +200,12 @@ func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 }
 
 // manifestTrialOf returns the record of a change's manifests: that of its earlier stage, or a new one if the work
-// changes manifests. With it, the failure of any node that was healthy counts against the change. A plain Kubernetes
-// upgrade gets none, so that the failure of a node that it has not reached does not take it back.
+// changes manifests. With such a record, the failure of any node that was healthy counts against the change.
 func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
 	earlier.UnrevertedObjects = nil
 	earlier.RevertedObjects = nodeops.RevertedObjects{}
 
+	// A plain Kubernetes upgrade gets no record, or the failure of a node that it has not reached would take it back.
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
 	if !earlier.Since.IsZero() || !work.SyncsManifests() || onlyUpgrades {
 		return earlier

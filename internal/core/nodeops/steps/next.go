@@ -48,8 +48,7 @@ func Next(o Operation) Decision {
 	return d
 }
 
-// completeIfEnded updates the history if s ends the operation whose record is previous. If work that is never undone,
-// such as a take-back, has not changed the node's config, it is postponed with a growing delay, or it would loop.
+// completeIfEnded updates the history in s if s ends the operation whose record is previous.
 func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) nodeops.State {
 	s.History.MustPullAfresh = s.History.MustPullAfresh || s.Failure.PulledImages()
 
@@ -77,6 +76,7 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.AppliedConfig = before
 	}
 
+	// If a take-back or similar work has not changed the node's config, delay its next attempt, or it would loop.
 	ineffective := nodeops.Hash(o.Node.Active) != work.ConfigHash && s.History.Postponed == nil
 	if previous.NeverUndone() && ineffective {
 		s = s.WithRetry(work)
@@ -136,7 +136,7 @@ func waitForNetwork(o *Operation) Decision {
 // consequence, which may end the operation, mark it as stuck, or start a rollback.
 func enforceDeadline(o *Operation, d Decision) Decision {
 	before, after := &o.State.Record, &d.State.Record
-	if after.Step != before.Step || !after.Since.Equal(before.Since) {
+	if after.Step != before.Step || !after.Since.Equal(before.Since) { // d leaves or restarts the step
 		return d
 	}
 
@@ -154,7 +154,7 @@ func enforceDeadline(o *Operation, d Decision) Decision {
 	overdue := rules.Overdue.apply(o, after.Message)
 
 	switch overdue.Record.Step {
-	case after.Step:
+	case after.Step: // it is stuck, and keeps trying the action
 		return Decision{overdue, d.Action}
 	case nodeops.StepRollback:
 		return Decision{overdue, Rollback{}}
@@ -174,21 +174,19 @@ func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// isCanceled reports whether the running work is no longer wanted or allowed: its lease entry is gone, the settings
-// forbid it, a revert must go first, or the node now needs other work. Work that has already taken effect, as through a
-// reboot by the user, is not canceled.
+// isCanceled reports whether the running work is no longer wanted or allowed.
 func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 
 	switch {
 	case record.Step == nodeops.StepRecheck && o.rebooted(), !record.Work.Reboots() && o.keepsNewConfig():
-		return false
+		return false // the work has already taken effect, for example through a reboot by the user
 	case o.GrantedID != record.ID, o.Settings.Prohibition.Blocks():
-		return true
+		return true // its lease entry is gone, or the settings forbid it
 	case record.Work.Urgent(): // urgent work is the response to a failure, so the next case must not cancel it
 	case o.Orders.Urgent, record.Trial != nil && o.Verdict.FailedRollouts[record.Trial.Rollout]:
-		return true
+		return true // a revert must go first
 	}
 
-	return o.whyUnknown() == "" && o.Assessment.Work.Key != record.Work.Key
+	return o.whyUnknown() == "" && o.Assessment.Work.Key != record.Work.Key // the node now needs other work
 }

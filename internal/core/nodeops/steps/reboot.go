@@ -7,8 +7,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// maxLostCalls is how often a reboot is requested again after a call that had no effect.
-const maxLostCalls = 3
+// maxIgnoredReboots is how often a reboot is requested again after a call that had no effect.
+const maxIgnoredReboots = 3
 
 func (o *Operation) rebooted() bool {
 	return o.Unreachable == "" && o.Node.BootID != o.State.Record.Before.BootID
@@ -62,13 +62,13 @@ func rebootStep(o *Operation) Decision {
 		return storeOnly(afterBooting(o, s))
 	case !callLost:
 		return storeOnly(s)
-	case s.Record.IgnoredReboots == maxLostCalls:
+	case s.Record.IgnoredReboots == maxIgnoredReboots:
 		return storeOnly(o.fail("%s", prose.WithCause("the node ignored repeated requests to reboot", s.Record.Message)))
 	}
 
 	s.Record.IgnoredReboots++
 
-	if s.Record.Work.Urgent() {
+	if s.Record.Work.Urgent() { // urgent work requests its reboot in StepRevert
 		return storeOnly(s.At(nodeops.StepRevert, o.Now))
 	}
 

@@ -28,9 +28,7 @@ func (o *Operation) repairHint() string {
 	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
-// bootTimeout shortens the timeout for a rebooted node where waiting cannot help. A service that has failed for good
-// makes it negative, and so overdue at once. It is short if etcd crashes. While the Kubernetes API is down, it is also
-// short if the node's clock is not in sync, or the user's repair waits for this operation.
+// bootTimeout shortens the timeout for a rebooted node in the cases in which waiting cannot help.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		verifiesNewState := o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
@@ -46,9 +44,10 @@ func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	case !o.State.Record.Work.Reboots():
 		return timeout
 	case slices.ContainsFunc(checks, givenUp):
-		return -1
+		return -1 // a service has failed for good, so the step is overdue at once
 	case slices.ContainsFunc(checks, etcdCrashes):
 		return min(timeout, o.Timing.TryTimeout)
+	// The Kubernetes API is down, and the node's clock is not in sync, or the user's repair waits for this operation.
 	case outage && (slices.Contains(checks.Failing(), health.CheckTime) || o.nextWorkMayRepair() || o.rebootRequested()):
 		return min(timeout, o.Timing.RestartTimeout)
 	default:
@@ -57,15 +56,14 @@ func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 }
 
 // nextWorkMayRepair reports whether different work, which may repair the node, waits for this operation to end: the
-// user has edited the change, or requested another kind of work. A requested reboot does not count while the node is
-// drained, because rebootIfRequested performs it within this operation.
+// user has edited the change, or requested another kind of work.
 func (o *Operation) nextWorkMayRepair() bool {
 	next := &o.Assessment.Work
 	record := &o.State.Record
-	ownReboot := next.Kind == nodeops.KindReboot && record.AwaitsReadiness()
+	needsNoOperation := next.Kind == nodeops.KindReboot && record.AwaitsReadiness() // rebootIfRequested does it in this operation
 	changesNode := next.Pending() && next.Purpose != nodeops.PurposeInstallerImage
 
-	return changesNode && !ownReboot && (o.superseded() || next.Kind != record.Work.Kind)
+	return changesNode && !needsNoOperation && (o.superseded() || next.Kind != record.Work.Kind)
 }
 
 func (o *Operation) rebootRequested() bool {

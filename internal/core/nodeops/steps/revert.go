@@ -40,9 +40,8 @@ func revertStep(o *Operation) Decision {
 	}
 }
 
-// goBack replaces the running work with the revert or take-back that the node needs. A drained node does that within
-// this operation, as urgent work, and stays drained. On any other node, the operation ends, and the scheduler starts a
-// new one.
+// goBack replaces the running work with the revert or take-back that the node needs. A drained node stays drained, and
+// does that as urgent work within this operation. Otherwise the operation ends, and the scheduler starts a new one.
 func goBack(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Verified = false
 	s.Record.PassedNodeChecks = false
@@ -88,8 +87,7 @@ func mustGoBack(o *Operation) bool {
 	}
 }
 
-// mustYieldToRevert reports whether a step that only waits should end, because a take-back or a needed revert is
-// pending.
+// mustYieldToRevert reports whether a step that only waits should end, so that a take-back or needed revert can start.
 func (o *Operation) mustYieldToRevert() bool {
 	next := &o.Assessment.Work
 	mustRevert := next.Reverts() && (o.Orders.Urgent || o.State.Record.Stuck)
@@ -124,7 +122,7 @@ func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	return appliesConfig && trial != nil && !trial.NeverUndone && trial.LastGoodConfig == nodeops.Hash(o.Node.Active)
 }
 
-// canTakeBack reports whether the running work has a trial that is not final, and that the user does not insist on.
+// canTakeBack reports whether the running work is a config change that may be taken back, and is not insisted on.
 func (o *Operation) canTakeBack() bool {
 	return o.State.Record.Trial != nil && !o.State.Record.NeverUndone() && !o.Verdict.Insisted
 }
@@ -140,8 +138,7 @@ func blameChange(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State
 	return s
 }
 
-// withFailedCheck stops the rollout of the running work. It records the first check that failed, for StepRetest to
-// repeat.
+// withFailedCheck stops the rollout of the running work, and records the first failed check for StepRetest to repeat.
 func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, harm.Problem)
 	if s.Failure.Check != "" {

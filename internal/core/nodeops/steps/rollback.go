@@ -64,9 +64,8 @@ func rollbackObstacle(o *Operation) string {
 }
 
 // previousImageReadsEtcd reports whether the etcd of the previous Talos image is certain to read this node's data, so
-// that a rollback is safe. etcd raises its storage version on all members, within seconds after the last of them has
-// run a newer minor version. So the data is still old while any member runs the old server, and may be new as soon as
-// this node runs the new one. Source: etcd, server/etcdserver/version.
+// that a rollback is safe. etcd raises its storage version on all members within seconds after the last of them has run
+// a newer minor version. Source: etcd, server/etcdserver/version.
 func previousImageReadsEtcd(o *Operation) bool {
 	record := &o.State.Record
 	previous := previousEtcd(o)
@@ -81,10 +80,10 @@ func previousImageReadsEtcd(o *Operation) bool {
 
 	switch {
 	case sameEtcdMinor(o), slices.ContainsFunc(members, runsOldServer):
-		return true
+		return true // the data stays old while any member runs the old server
 	case o.Etcd.Server != "", slices.ContainsFunc(members, hasNewData):
-		return false
-	default:
+		return false // it may be new as soon as this node runs the new server
+	default: // this node's etcd does not respond
 		neverRan := o.EtcdWrites == etcd.Unwritten && !record.EtcdWritten
 
 		return neverRan || slices.ContainsFunc(members, hasOldData)
@@ -106,7 +105,7 @@ func previousEtcd(o *Operation) string {
 	return cmp.Or(version.EtcdOf(previous), before.EtcdServer)
 }
 
-// RecordsEtcd reports whether the etcd version is yet to be recorded, for an upgrade from an unknown Talos.
+// RecordsEtcd reports whether to record the node's etcd version before its upgrade, as Ichor does not know its Talos.
 func (o *Operation) RecordsEtcd() bool {
 	record := &o.State.Record
 
@@ -125,9 +124,8 @@ func (o *Operation) ReadsDefaultEntry() bool {
 	return o.Node.BootID != "" && o.Node.System == replaced.System && o.Node.BootID != replaced.BootID
 }
 
-// currentReplaced updates the record of the image that the last upgrade was to replace, from what the node shows now.
-// The record is cleared once the default boot entry is known to be right. NotDefault is set if the node runs the old
-// image but would boot the new one, as after a choice in the boot menu.
+// currentReplaced returns the record of the image that the last upgrade was to replace, updated from the node. It
+// clears the record once the default boot entry is known to be the running image.
 func currentReplaced(o *Operation) nodeops.ReplacedImage {
 	replaced := o.State.History.ReplacedImage
 
@@ -135,12 +133,12 @@ func currentReplaced(o *Operation) nodeops.ReplacedImage {
 	case o.Node.BootID == "": // the node is unreachable
 	case o.Node.System != replaced.System && !o.Node.UKI:
 		return nodeops.ReplacedImage{} // the new image runs, and GRUB's default cannot be read, so stop tracking it
-	case o.Node.System != replaced.System:
+	case o.Node.System != replaced.System: // the new image runs
 		replaced.NotDefault = false
 	case !o.ReadsDefaultEntry(), o.DefaultEntry == nodeops.DefaultUnread: // nothing new is known
 	case o.DefaultEntry == nodeops.DefaultIsRunning:
 		return nodeops.ReplacedImage{}
-	default:
+	default: // the old image runs, but the next boot may start the new one, as after a choice in the boot menu
 		replaced.BootID = o.Node.BootID
 		replaced.NotDefault = replaced.NotDefault || o.DefaultEntry == nodeops.DefaultIsOther
 	}
@@ -165,9 +163,7 @@ func startRollback(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepRollback, o.Now), Rollback{}}
 }
 
-// handleWrongImage handles a node that did not boot the image of its upgrade. It stops the rollout, unless the
-// installer may never have run. If the user chose the old image in the boot menu, it makes the old image the default
-// while the node is still drained.
+// handleWrongImage handles a node that did not boot the image of its upgrade. It normally stops the rollout.
 func handleWrongImage(o *Operation) Decision {
 	s := o.State
 	target := o.State.Record.Work.Target
@@ -175,13 +171,13 @@ func handleWrongImage(o *Operation) Decision {
 	switch {
 	case o.ReadsDefaultEntry():
 		return o.wait("waiting to read the node's default boot entry")
-	case s.History.ReplacedImage.NotDefault:
+	case s.History.ReplacedImage.NotDefault: // the user chose the old image, so make it the default while the node is drained
 		s = s.WithFailure("the node did not start with Talos %s, and was booted from its previous entry; check the node's console for the cause", target)
 
 		if !o.Settings.Prohibition.Blocks() && !o.Disruption.CheckEtcd().Blocks() {
 			return startRollback(o, s)
 		}
-	case !s.Record.InstallUnconfirmed:
+	case !s.Record.InstallUnconfirmed: // otherwise the installer may never have run, so the image is not to blame
 		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log%s", o.Node.System, target, adviceIfDefaultUnknown(o))
 	}
 
@@ -199,8 +195,7 @@ func adviceIfDefaultUnknown(o *Operation) string {
 		prose.Talosctl(o.Node.Address, "rollback") + ". In any other case, that command switches to Talos " + o.State.Record.Work.Target.String() + " again"
 }
 
-// consoleHint returns the advice for an unreachable node. During an upgrade, that includes how to boot the previous
-// image.
+// consoleHint returns the advice for an unreachable node. In an upgrade, it includes how to boot the previous image.
 func consoleHint(o *Operation) string {
 	const powerCycle = "Check its console, and power-cycle it"
 

@@ -28,11 +28,11 @@ func refreshedState(o *Operation) nodeops.State {
 		s.History.LastUpgrade = ""
 	}
 
-	if reachable := o.Node.BootID != ""; reachable && !o.upgradeInstalled() {
+	if reachable := o.Node.BootID != ""; reachable && !o.upgradeInstalled() { // it has rebooted since the install
 		s.History.InstalledUpgrade = nil
 	}
 
-	s = withCurrentWarnings(o, withCurrentInvestigation(o, withCarriedTrial(o, s)))
+	s = withCurrentWarnings(o, withCurrentInvestigation(o, withLaterGoal(o, s)))
 
 	if o.Assessment.TakenBack {
 		s = withTrialTakenBack(o, s)
@@ -48,6 +48,7 @@ func rolledBackLater(o *Operation) bool {
 	return goal != "" && goal == o.Assessment.Goals[nodeops.KindUpgrade] && o.Assessment.Outdated()
 }
 
+// decideWhileIdle updates the state of a Machine without an operation, and starts a granted one or a deferred cleanup.
 func decideWhileIdle(o *Operation) Decision {
 	// If an earlier change of the node is to be taken back, its trial replaces the current one. The assessment was made
 	// for the replaced trial, so nothing else is decided until the next poll.
@@ -103,8 +104,7 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 	return storeOnly(o.State)
 }
 
-// startOperation creates the record of a new operation, without the probes that it can skip, and chooses its first
-// step.
+// startOperation creates the record of a new operation, drops the probes that it can skip, and picks its first step.
 func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.State {
 	provenHarmless := work.Light() && o.Proven
 	if work.Urgent() || provenHarmless || o.Verdict.Insisted {
@@ -166,8 +166,7 @@ func pullStep(o *Operation) Decision {
 	return Decision{o.State, Pull{Afresh: o.State.History.MustPullAfresh}}
 }
 
-// StartsChange reports whether the next decision may start a config change that can be taken back, and so needs
-// StartFacts.
+// StartsChange reports whether the next decision may start a reversible config change, and so needs StartFacts.
 func (o *Operation) StartsChange() bool {
 	granted := o.GrantedID == nodeops.OperationID(o.Assessment.Work, o.State.History)
 

@@ -29,7 +29,7 @@ const (
 	ReadsOutages                        // which of the record's workloads are unavailable
 )
 
-// Has reports whether the set includes another.
+// Has reports whether the set includes any of the other one's members.
 func (r Reads) Has(other Reads) bool { return r&other != 0 }
 
 // Rules are everything that defines a step.
@@ -384,6 +384,7 @@ var (
 	}}
 )
 
+// shortenedAfterBoot returns the deadline, cut short by bootTimeout if waiting cannot help a rebooted node.
 func shortenedAfterBoot(deadline Deadline) Deadline {
 	return Deadline{
 		deadline.Text + ". After a boot, [less](kinds/taloscontrolplane.md#rollbacks) if a service has failed",

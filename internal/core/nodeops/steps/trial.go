@@ -50,8 +50,7 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	return &trial
 }
 
-// continuesInvestigation reports whether work applies a change again that was reverted for an investigation, in any
-// stage.
+// continuesInvestigation reports whether work is any stage of the second attempt at a change under investigation.
 func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
 	if last.Investigation.Phase == nodeops.InvestigationUndone {
 		return last.Includes(work)
@@ -76,14 +75,14 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 		return nil
 	}
 
-	last.TakenBack = last.TakenBack || last.LastGoodConfig == nodeops.Hash(o.Node.Active)
+	last.TakenBack = last.TakenBack || last.LastGoodConfig == nodeops.Hash(o.Node.Active) // an undo counts too
 
 	return o.Verdict.StillWatched(last)
 }
 
-// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. The edit changes
-// the goal, which would end the watch, so the trial takes on the new goal until the edit reaches the node.
-func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
+// withLaterGoal keeps an idle Machine's last change watched after the user edits the config again. The edit changes
+// the goal, which would end the watch, so the trial adopts the new goal until the edit reaches the node.
+func withLaterGoal(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	noTakeBackPending := trial.TakenBack || (!trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout])
 

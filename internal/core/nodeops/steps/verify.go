@@ -55,8 +55,8 @@ func (o *Operation) worstProblem() health.Check {
 	return o.requiredChecks().Worst()
 }
 
-// healthyPeriod is how long the node must pass its checks without a restart. It is zero for low-risk or proven light
-// work, and for a worker after a reboot. It is long (Stability) where a component may crash late, and otherwise short.
+// healthyPeriod is how long the node must pass its checks without a restart. It is long (Stability) where a component
+// may crash late, short (Settle) for most live changes, and zero if little can go wrong.
 func healthyPeriod(o *Operation) time.Duration {
 	// The first node of a pool runs the canary pod. Its workloads may differ, so success in another pool proves little.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
@@ -71,7 +71,7 @@ func healthyPeriod(o *Operation) time.Duration {
 		return o.Timing.Settle
 	case o.Disruption.ControlPlane && !work.Light():
 		return o.Timing.Stability
-	case work.Reboots():
+	case work.Reboots(): // on a worker
 		return 0
 	case hasStaticPods && !work.Light():
 		return o.Timing.Stability // the kubelet needs time to fetch the user's static pods
@@ -110,10 +110,10 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 }
 
 // afterPassing continues after the node has passed its required checks: with the manifests, if they are still to be
-// applied, and otherwise by returning the node to service. It sets Verified, which lets later nodes get the change with
-// fewer checks, only if all checks pass and no doubt about the node's workloads remains.
+// applied, and otherwise by returning the node to service.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.PassedNodeChecks = !s.Record.Work.Urgent() // urgent work skips the tests that follow
+	// Verified lets later nodes get the change with fewer checks, so set it only if no doubt remains.
 	workloadsUnchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
 	outagesUnexplained := o.isSecondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
 	s.Record.Verified = len(o.allChecks().Failing()) == 0 && !workloadsUnchecked && !outagesUnexplained
@@ -147,7 +147,7 @@ func verifyStep(o *Operation) Decision {
 	case problem != "" && !wrongVersion && mustDropFallback(o):
 		return dropFallback(whileUnhealthy(o, "waiting for the node to become ready: %s", problem))
 	case problem != "" && !wrongVersion:
-		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to become ready: %s%s", problem, fallbackWarning(o)))
+		return restartKubeletIfNeeded(o, whileUnhealthy(o, "waiting for the node to become ready: %s%s", problem, fallbackWarning(o)))
 	case upgrade && !o.Node.Meets(record.Work.Target):
 		return handleWrongImage(o)
 	case record.Work.Kind == nodeops.KindConfig && !o.keepsNewConfig() && !o.Assessment.InSync:
@@ -169,13 +169,13 @@ func recoverStep(o *Operation) Decision {
 			o.State = failIfAddedObjectsRemain(o.State, problem)
 		}
 
-		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to recover: %s", problem))
+		return restartKubeletIfNeeded(o, whileUnhealthy(o, "waiting for the node to recover: %s", problem))
 	}
 
 	switch s, longEnough := trackHealthyPeriod(o); {
 	case !longEnough:
 		return storeOnly(s)
-	case s.Record.Work.Urgent() && (o.keepsNewConfig() || s.Record.Work.Kind == nodeops.KindReboot):
+	case s.Record.Work.Urgent() && (o.keepsNewConfig() || s.Record.Work.Kind == nodeops.KindReboot): // urgent work has succeeded
 		return storeOnly(afterPassing(o, withRepairNoted(o, s)))
 	default:
 		return storeOnly(returnToService(o, s))
@@ -185,13 +185,13 @@ func recoverStep(o *Operation) Decision {
 // maxKubeletRestarts is how often one operation restarts the kubelet for one purpose.
 const maxKubeletRestarts = 3
 
-// restartKubeletIfPodEnded restarts the kubelet, a few times and with pauses, for what it does only at its start:
-// registering a deleted Node, and admitting a static pod. It may have rejected that pod because the Node's status still
-// had the allocatable resources of the harmful config.
-func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
+// restartKubeletIfNeeded restarts the kubelet, a few times and with pauses, if its Node is missing or it has rejected a
+// static pod. A kubelet registers its Node and admits static pods only when it starts.
+func restartKubeletIfNeeded(o *Operation, s nodeops.State) Decision {
 	attempt := s.Record.RestartsForStaticPods + 1
 	due := attempt <= maxKubeletRestarts && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
 
+	// The kubelet may reject a pod because the Node still shows the allocatable resources of a harmful config.
 	needsRestart := func(check health.Check) bool {
 		return check.PodRejected || (check.Unregistered && !slices.Contains(s.Record.Before.FailingChecks, check.Name))
 	}
@@ -209,7 +209,7 @@ func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 // taken back, or leaves it stuck.
 func handleNotReady(o *Operation, cause string) nodeops.State {
 	problem := o.worstProblem().Problem
-	if problem == "" {
+	if problem == "" { // it passes its checks now, but has not stayed healthy for long enough
 		return o.State.Stuck("%s", cause)
 	}
 
@@ -220,11 +220,11 @@ func handleNotReady(o *Operation, cause string) nodeops.State {
 		return startRollback(o, s).State
 	case lostOtherVolume(o): // the change is not the cause, and taking it back would reboot the other nodes
 		return o.State.Stuck("the node is not ready: %s", volumesCheck(o).Problem)
-	case o.Assessment.Work.GoesBack() && o.nextWorkMayRepair():
+	case o.Assessment.Work.GoesBack() && o.nextWorkMayRepair(): // the user has reverted the change
 		return goBack(o, o.State)
 	case o.canTakeBack() && !o.superseded():
 		return investigateOrBlame(o, o.State, nodeops.HarmOf(o.worstProblem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
-	case o.nextWorkMayRepair():
+	case o.nextWorkMayRepair(): // end the operation, so that the repair can start
 		return o.fail("the node did not become ready: %s", problem)
 	default:
 		return o.State.Stuck("the node is not ready: %s. %s", problem, obstacle)

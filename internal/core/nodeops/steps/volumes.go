@@ -13,7 +13,7 @@ import (
 // withKnownVolumes records the volumes of an idle node, so that a later loss is noticed. It forgets removed volumes
 // only once the node is ready, when Talos has listed them all.
 func withKnownVolumes(o *Operation, s nodeops.State) nodeops.State {
-	if o.Node.BootID == "" {
+	if o.Node.BootID == "" { // the node is unreachable
 		return s
 	}
 
@@ -89,14 +89,12 @@ func volumesCheck(o *Operation) health.Check {
 	return editedVolumesCheck(o)
 }
 
+// editedVolumesCheck fails while a volume that the work adds or edits is not ready under the new config.
 func editedVolumesCheck(o *Operation) health.Check {
 	work := &o.State.Record.Work
-	if len(work.Volumes) == 0 || !o.runsNewConfig() {
-		return health.Check{Name: health.CheckVolumes}
-	}
-
 	wanted := o.Node.Volumes.Select(work.Volumes)
-	if wanted.Problem() == "" {
+
+	if len(work.Volumes) == 0 || !o.runsNewConfig() || wanted.Problem() == "" {
 		return health.Check{Name: health.CheckVolumes}
 	}
 

@@ -28,10 +28,10 @@ var (
 func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.LowRisk }
 
 // workloadsCheck is the health check of a node's workloads. It fails for an outage that needs no investigation, as of a
-// static pod. An application's outage counts only in try mode, and only if none of its pods is starting. StepWorkloads
-// waits for applications later, because in a busy cluster they could keep a node from ever counting as healthy.
+// static pod. An application's outage counts only in try mode, and only if none of its pods is starting.
 func workloadsCheck(o *Operation) health.Check {
 	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
+		// In a busy cluster, applications could keep a node from ever passing, so StepWorkloads waits for them later.
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
 
 		return !stalledInTry && !outage.NeedsNoInvestigation()

@@ -80,29 +80,29 @@ func (in *Input) decideOn(set *clusterv1.MachineSet, d *Decision) {
 	setByUser := checks != "" && !setByIchor
 
 	blocked := d.Waits && in.failsPreflight(set)
-	releasable := blocked && in.mayJoin(set) && !in.receivesRollout(set)
+	mayUnblock := blocked && in.mayJoin(set) && !in.receivesRollout(set)
 
-	mustUpdate := recorded // Ichor's annotations are removed unless the set is releasable
-	if releasable {
-		mustUpdate = !setByIchor
+	mustUpdate := recorded // Ichor's annotations are removed, if the set has them
+	if mayUnblock {
+		mustUpdate = !setByIchor // they are added unless it has them
 	}
 
 	if mustUpdate && !setByUser {
-		d.Skip[set.Name] = releasable
+		d.Skip[set.Name] = mayUnblock
 	}
 
 	switch {
-	case !blocked || ptr.Deref(set.Spec.Replicas, 0) == 0 || (setByUser && in.suffices(checks)): // no warning
-	case !releasable:
+	case !blocked || ptr.Deref(set.Spec.Replicas, 0) == 0 || (setByUser && in.skipsEnough(checks)): // no warning
+	case !mayUnblock:
 		d.Warnings = append(d.Warnings, heldWarning(set, in.remedyFor(set)))
 	case setByUser:
 		d.Warnings = append(d.Warnings, heldWarning(set, "remove its annotation "+clusterv1.MachineSetSkipPreflightChecksAnnotation))
 	}
 }
 
-// suffices reports whether skipping these preflight checks lets a MachineSet get Machines during an upgrade. Cluster
+// skipsEnough reports whether skipping these preflight checks lets a MachineSet get Machines during an upgrade. Cluster
 // API checks the control plane's version skew only for a Cluster with a topology.
-func (in *Input) suffices(checks string) bool {
+func (in *Input) skipsEnough(checks string) bool {
 	skips := func(check clusterv1.MachineSetPreflightCheck) bool { return strings.Contains(checks, string(check)) }
 	passesVersionSkew := !in.Cluster.Spec.Topology.IsDefined() || skips(clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew)
 

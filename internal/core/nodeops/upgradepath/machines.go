@@ -89,8 +89,8 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	return n
 }
 
-// followControlPlane sets a control-plane node's Kubernetes versions. An in-place upgrade sets the hop annotation when
-// it begins, and spec.version when it ends, so the node counts as upgraded only once spec.version says so.
+// followControlPlane sets a control-plane node's Kubernetes versions from its Machine. An in-place upgrade sets the hop
+// annotation when it begins, and spec.version when it ends. The node counts as upgraded only after the latter.
 func (n *Node) followControlPlane(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) {
 	specified, _ := version.ParseKubernetes(machine.Spec.Version)
 	hop, _ := version.ParseKubernetes(machine.Annotations[controlplanev1.KubernetesHopAnnotation])

@@ -162,12 +162,13 @@ func (p *Path) permit(current leg, nodes []Node) {
 
 	for i := range nodes {
 		n := &nodes[i]
-		buildsOnItsTalos := current.Talos.IsZero() || current.Talos.Minor() > n.Runs.Talos.Minor()
+		// An unverified Talos upgrade blocks only later hops, not the one that it belongs to.
+		hopIsLater := current.Talos.IsZero() || current.Talos.Minor() > n.Runs.Talos.Minor()
 
 		switch {
 		case n.Unreported:
 			unreported = append(unreported, n.Name)
-		case n.ConfigUnverified, n.TalosUnverified && buildsOnItsTalos:
+		case n.ConfigUnverified, n.TalosUnverified && hopIsLater:
 			unverified = append(unverified, n.Name)
 		}
 	}

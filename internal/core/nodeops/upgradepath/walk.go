@@ -120,9 +120,8 @@ func (w *walk) next() (leg, error) {
 	}
 }
 
-// talosLeg returns the next Talos upgrade, to the lowest minor version that any node needs next. If a node only passes
-// through that minor version, or its etcd first needs a patch release, throughTalos chooses the release. Otherwise it
-// is the newest release of that minor version that a node wants.
+// talosLeg returns the next Talos upgrade. It leads to the lowest minor version that any node needs next, and normally
+// to the newest release of it that a node wants.
 func (w *walk) talosLeg() (leg, error) {
 	var needy []*Node
 
@@ -140,9 +139,9 @@ func (w *walk) talosLeg() (leg, error) {
 	for _, n := range needy {
 		passesThrough := n.Runs.Talos.Minor() < minor && minor < n.Wants.Talos.Minor()
 		switch {
-		case passesThrough:
+		case passesThrough: // no release of this minor version is desired, so an intermediate one is chosen
 			return w.throughTalos(minor, n.Wants.Talos)
-		case n.needsPatchRelease():
+		case n.needsPatchRelease(): // its etcd must first be updated within its current minor version
 			return w.throughTalos(n.Runs.Talos.Minor(), n.Wants.Talos)
 		}
 
@@ -202,8 +201,7 @@ func (w *walk) kubernetesLeg() (leg, error) {
 	return controlPlane, err
 }
 
-// controlPlaneLeg returns the control plane's next Kubernetes upgrade, by at most one minor version, and whether it has
-// begun.
+// controlPlaneLeg returns the control plane's next Kubernetes upgrade, by at most one minor version. It may have begun.
 func (w *walk) controlPlaneLeg() (leg, error) {
 	reached := w.oldestControlPlane()
 
@@ -262,9 +260,8 @@ func (w *walk) checked(l leg, err error) (leg, error) {
 	return l, nil
 }
 
-// checkNoNodeLeftBehind returns an error for a node that still needs a newer Kubernetes version. The result is valid
-// only when no upgrade remains: the control plane has then reached its spec.version, so the node must be a worker that
-// specifies a newer version than that.
+// checkNoNodeLeftBehind returns an error for a worker that specifies a newer Kubernetes version than the control plane.
+// The result is valid only when no upgrade remains, because it reports any node that still needs one.
 func (w *walk) checkNoNodeLeftBehind() error {
 	for i := range w.nodes {
 		if n := &w.nodes[i]; n.needsKubernetes() {
