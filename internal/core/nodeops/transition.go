@@ -117,6 +117,7 @@ func (s State) WithWarning(what, detail string) State {
 // End notes the operation's result in the History and removes its Record. The scheduler then releases the lease entry.
 func (s State) End() State {
 	if work := s.Record.Work; s.Record.Verified {
+		// Copy the map, because copies of the State share it.
 		verified := map[Kind]Signature{}
 		maps.Copy(verified, s.History.Verified)
 		verified[work.Kind] = work.Signature

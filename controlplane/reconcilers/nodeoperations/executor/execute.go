@@ -72,6 +72,7 @@ func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
 		}
 	}
 
+	// If the node's volume has been replaced with another, Longhorn must give up the disk that was on the old one.
 	if a.observed.facts.GivesUpVolumes(decision) {
 		giveUp := func(live client.Client) error { return longhornapi.GiveUpChangedDisks(ctx, live, a.nodeName()) }
 		if err := a.inWorkloadCluster(ctx, giveUp); err != nil {

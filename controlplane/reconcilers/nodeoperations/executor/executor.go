@@ -81,7 +81,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: &stateStore{stored, s}, observed: seen}
 
 		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, decision)))
-	case seen.facts.Interrupts(decision):
+	case seen.facts.Interrupts(decision): // a task is running, but is no longer wanted
 		cancelTask()
 	}
 
@@ -126,6 +126,7 @@ type storedOperation struct {
 	grantedID string
 }
 
+// readOperation reads the Cluster's lease, and combines it with the operation state in the Machine's annotations.
 func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (storedOperation, error) {
 	lease, err := disruption.Read(ctx, reader, cluster)
 	if err != nil {

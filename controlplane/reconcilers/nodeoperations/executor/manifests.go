@@ -184,7 +184,7 @@ func syncManifests(
 		return reverted, err
 	}
 
-	if len(sync.ExtraManifests) == 0 && len(sync.ToRevert) == 0 {
+	if len(sync.ExtraManifests) == 0 && len(sync.ToRevert) == 0 { // only Talos' own manifests have changed
 		return reverted, workload.ApplyManifests(ctx, live, changedOfTalos)
 	}
 
@@ -268,10 +268,9 @@ func (m manifestSyncer) backUp(ctx context.Context, objects []map[string]any) er
 }
 
 // revertObjects deletes the objects that an undone change created, and restores those that it overwrote. It spares
-// those that a manifest still defines (current). It does nothing without the change's start time, which older releases
-// omit.
+// those that a manifest still defines (current).
 func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.ObjectRef) (reverted nodeops.RevertedObjects, err error) {
-	if m.sync.UndoneChangeBegan.IsZero() || len(m.sync.ToRevert) == 0 {
+	if m.sync.UndoneChangeBegan.IsZero() || len(m.sync.ToRevert) == 0 { // older releases did not record that time
 		return reverted, nil
 	}
 

@@ -217,6 +217,7 @@ func (o observer) withStep(ctx context.Context, seen observation, reads steps.Re
 	return seen
 }
 
+// withDrain adds the drain's progress if reads asks for it. A cluster that never had an API server has no pods.
 func (o observer) withDrain(ctx context.Context, seen observation, reads steps.Reads) observation {
 	if reads.Has(steps.ReadsDrain) && !seen.facts.Disruption.NeverServed {
 		seen.drain = readDrain(ctx, o.scope, o.stored.machine, seen.facts)

@@ -30,7 +30,7 @@ import (
 )
 
 // pull pulls the images of the work before the node is disrupted, and tests the time servers if the next boot needs
-// them. afresh first removes the images of a failed attempt.
+// them. If afresh is true, it first removes the images of a failed attempt.
 func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, afresh bool) error {
 	work := &facts.State.Record.Work
 	beginsKubernetesUpgrade := work.Component == configchange.APIServer.String() && !facts.Proven

@@ -55,6 +55,7 @@ func newWorkloadReader(s *scope.Scope, machine *clusterv1.Machine, facts steps.O
 	return workloadReader{scope: s, machine: machine, state: facts.State, polled: facts.Poll, now: facts.Now}
 }
 
+// availability returns the adapter that checks the workloads of this node, including its static pods.
 func (r workloadReader) availability(ctx context.Context) (workload.Availability, error) {
 	clientset, err := r.scope.Clientset(ctx)
 	active, _ := configchange.Parse(r.polled.Node.Active) // the assessment reports a config that cannot be parsed

@@ -93,6 +93,7 @@ func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	return nodeops.Blocker{Reason: controlplanev1.PlanMachineDeletingReason, Message: conditions.GetMessage(m, clusterv1.MachineDeletingCondition)}
 }
 
+// deletionOf describes a Machine that is being deleted, for schedule.NextDeletion.
 func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion {
 	return schedule.Deletion{
 		Machine: m.Name, HasGatesHook: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),

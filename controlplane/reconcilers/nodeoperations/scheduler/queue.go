@@ -51,9 +51,8 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass is a cheap substitute for a full pass over all Machines, while light work only waits for one of its
-// limited slots. It gives free slots to waiting Machines, and returns when to call it again, or zero if a full pass is
-// due.
+// continuePass replaces a costly full pass over all Machines while light work only waits for one of its limited slots.
+// It gives free slots to waiting Machines. It returns when to call it again, or zero if a full pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.remembered.pass
 	if kept == nil {

@@ -290,6 +290,7 @@ func (s *pass) readFacts(ctx context.Context, v *clusterView) (*scope.Safety, er
 	return facts, facts.Read(ctx, s.Scope, needed.UnsortedList()...)
 }
 
+// grantsOf returns the new lease entries of the admitted Machines, by Machine name.
 func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	entries := map[string]disruption.Entry{}
 

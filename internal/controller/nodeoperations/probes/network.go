@@ -197,6 +197,7 @@ func (p *Prober) podRoutes(ctx context.Context) (inbound, outbound []podRoute, e
 	return inbound, outbound, err
 }
 
+// routesTo returns a route from the API server at from to each testable pod that namespace and fields select.
 func (p *Prober) routesTo(ctx context.Context, from, namespace, fields string) ([]podRoute, error) {
 	server, err := p.apiServer(ctx, from)
 	if err != nil {

@@ -114,8 +114,7 @@ func (s *Taker) TakeIfDue(ctx context.Context) {
 	}
 }
 
-// start takes a snapshot in the background. upgrade identifies the upgrade that it is for, or is "" for a scheduled
-// one.
+// start takes a snapshot in the background. upgrade identifies the upgrade that it precedes, or is "" if scheduled.
 func (s *Taker) start(ctx context.Context, upgrade string) {
 	// A pause after each attempt limits retries, and lets the cache show the attempt's record.
 	if ended := s.Memory.SnapshotEnded.Load(); ended != nil && s.Clock.Since(*ended) < 3*s.PollInterval {

@@ -229,6 +229,7 @@ func (a *assessor) changedManifests(config []byte) []string {
 	return xslices.Map(configchange.ChangedManifests(running, next, a.running), func(m configchange.ManifestChange) string { return m.ID })
 }
 
+// impactOf maps how Talos applies a config change (its effect) to what the operation interrupts on the node.
 func impactOf(effect configchange.Effect) nodeops.Impact {
 	switch {
 	case effect >= configchange.Reboot:

@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
+// facts returns what decides a config change's effect on the node, including the volumes that Ichor may erase.
 func (a *assessor) facts() configchange.Node {
 	facts := a.Node.Facts()
 	facts.Disks = a.Disks

@@ -119,8 +119,7 @@ func Describe(state secrets.CARotation) string {
 	}
 }
 
-// awaited returns what a rotation waits for before it starts or ends a phase, in words that follow "waiting for", or
-// "".
+// awaited returns what must happen before a rotation starts or ends a phase, worded to follow "waiting for", or "".
 func awaited(c *schedule.Input, r *Rotation) string {
 	// Every Machine must have the current phase's config, including those that have yet to boot.
 	if unsettled := pendingMachines(c); unsettled != "" {

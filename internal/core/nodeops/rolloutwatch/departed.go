@@ -86,8 +86,7 @@ var stepsWithChange = []nodeops.Step{
 }
 
 // failureOf returns the failure of an upgrade or a config change on a Machine, or the zero value. An operation that is
-// stuck after the change counts too, and sets stuck. A requested reboot never counts, because it concerns no other
-// node.
+// stuck after the change counts too, and sets stuck. A requested reboot never counts: it concerns no other node.
 func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	record := &m.State.Record
 	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed() // a spot instance can vanish by itself
@@ -102,6 +101,7 @@ func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	}
 }
 
+// goalsOf returns the failure's goal and the current goals of all Machines for that kind of work, sorted.
 func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
 	goals := []nodeops.Goal{failure.Goal}
 
@@ -160,6 +160,7 @@ func successorOf(c *nodeops.Cluster, change *nodeops.FailedChange) *nodeops.Mach
 	return waiting
 }
 
+// hasRolloutOf reports whether the Machine has a config change that belongs to the failed change's rollout.
 func hasRolloutOf(m *nodeops.Machine, change *nodeops.FailedChange) bool {
 	return hasCurrentChange(m) && m.State.History.Trial.Rollout == change.Failure.Rollout
 }

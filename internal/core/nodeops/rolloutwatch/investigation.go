@@ -10,6 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// reachable reports whether the node responded to its last poll, which is what provides its Talos version.
 func reachable(m *nodeops.Machine) bool { return m.Assessment.Current.Version != "" }
 
 // evaluateInvestigations pauses a rollout (by setting Suspect) while a node tests whether the change caused a failure.

@@ -319,6 +319,7 @@ func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
 	w.Failure.Rollout = trial.Rollout
 }
 
+// ordersFor derives from the verdict what one Machine's executor must do, such as taking its last change back.
 func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	trial := &m.State.History.Trial
 	_, failing := w.Symptoms[SymptomKey{symptomNode, m.Name}]
@@ -333,8 +334,7 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 }
 
 // needsUrgentRepair reports whether a requested reboot, or a config change with one, may bring back the Kubernetes API
-// after an earlier operation on this control-plane node took it down. Such work must skip the drain, which needs the
-// API.
+// that an earlier operation on this control-plane node took down. Such work skips the drain, which needs the API.
 func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	rebootAfterInterruption := work.Kind == nodeops.KindReboot && m.State.Interrupted()

@@ -240,8 +240,7 @@ func newScheduler(input *Input) *scheduler {
 	return s
 }
 
-// tierOf returns a Machine's rank in the rollout. Lower tiers go first: the control plane, canary nodes, then the
-// pools.
+// tierOf returns a Machine's rank in the rollout. Lower tiers go first: the control plane, canary nodes, then pools.
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():

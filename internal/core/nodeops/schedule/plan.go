@@ -258,7 +258,8 @@ func rowOf(admission Admission) Row {
 	return row
 }
 
-// hasCurrentFailure reports whether the Machine stores a failure of work that the user has not edited since.
+// hasCurrentFailure reports whether the Machine stores a failure of work that the user has not edited since. After an
+// edit, the failure stays stored until the executor removes it.
 func hasCurrentFailure(m *nodeops.Machine) bool {
 	return m.State.Failed() && !m.Assessment.Supersedes(m.State.Failure.Kind, m.State.Failure.Goal)
 }
@@ -340,8 +341,7 @@ func (r Row) Sentence() string {
 }
 
 // WithPath adds the upgrade path to a plan, with warnings about the releases ahead, and about unavailable workers that
-// Cluster API does not replace during the upgrade. It omits the latter if upgradeWaits: package unblock then handles
-// them.
+// Cluster API does not replace during the upgrade.
 func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgradeWaits bool) Plan {
 	p.Path = path.Route
 
@@ -359,7 +359,7 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgra
 	slices.Sort(problems)
 	problems = slices.Compact(problems)
 
-	if warning := path.LostWorkersWarning(lost); warning != "" && !upgradeWaits {
+	if warning := path.LostWorkersWarning(lost); warning != "" && !upgradeWaits { // while it waits, package unblock handles them
 		problems = append(problems, warning)
 	}
 

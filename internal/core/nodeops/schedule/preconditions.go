@@ -118,10 +118,12 @@ func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// repairNotStopped applies notStopped to an urgent repair only. Urgent reverts must run although a change has failed.
 func (s *scheduler) repairNotStopped(m queued) nodeops.Blocker {
 	return blockIf(m.Work().Purpose == nodeops.PurposeRepair, s.notStopped(m))
 }
 
+// cleanedUp blocks a reboot while an earlier operation has yet to uncordon its Node or run its after-reboot hook.
 func (s *scheduler) cleanedUp(m queued) nodeops.Blocker {
 	if s.cleaningUp != "" && m.Work().Reboots() {
 		return nodeops.Queued("Machine %s must first be returned to service after its last operation", s.cleaningUp)
@@ -368,6 +370,7 @@ func (c *Input) AwaitsOpenGates() bool {
 	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.ConfigChangedAt.After(c.GatesOpenAt) })
 }
 
+// safe applies safety.Rules. It blocks nothing until the caller has read their facts and set Checks.Safety.
 func (s *scheduler) safe(m queued) nodeops.Blocker {
 	if s.Checks.Safety == nil {
 		return nodeops.Blocker{}

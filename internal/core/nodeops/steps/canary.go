@@ -65,6 +65,7 @@ func needsCanary(o *Operation, work *nodeops.Work) bool {
 	return untested && !repairs && o.Verdict.RunsCanary(o.Settings.Canary, work)
 }
 
+// canaryBeforeStep runs the canary pod before the change, or skips it if it is disabled (no image) or cannot run.
 func canaryBeforeStep(o *Operation) Decision {
 	switch {
 	case o.Settings.Canary.Image == "":

@@ -74,9 +74,8 @@ func drainStep(o *Operation) Decision {
 	}
 }
 
-// registerNode handles a Node that has been deleted. It restarts the kubelet a few times, with pauses, because a
-// kubelet registers only at its start. If that fails, the operation goes on once Kubernetes has removed the Node's
-// pods.
+// registerNode handles a deleted Node. It restarts the kubelet a few times, with pauses, because a kubelet registers
+// only at its start. If that fails, the operation goes on once Kubernetes has removed the Node's pods.
 func registerNode(o *Operation) Decision {
 	s := o.State.WithMessage("its Node has been deleted; restarting the kubelet, so that it registers again")
 
@@ -139,6 +138,7 @@ func installsBeforeReboot(o *Operation) bool {
 	return hasInstaller && !installsWhileRebooting && !o.upgradeInstalled()
 }
 
+// awaitSafety waits with the reason why the reboot is unsafe, and warns if any reboot would start a new Talos version.
 func awaitSafety(o *Operation) Decision {
 	if o.upgradeInstalled() {
 		return o.wait("the reboot is not safe: %s; the next boot starts Talos %s", o.whyUnsafe(), o.State.Record.Work.Target)

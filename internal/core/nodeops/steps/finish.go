@@ -27,9 +27,8 @@ func (o *Operation) fail(format string, args ...any) nodeops.State {
 	return o.abandon(o.State.WithFailure(format, args...))
 }
 
-// failInService ends an operation whose harm shows only once the node is back in service. A config change is
-// investigated or taken back. Other work only stops the rollout: a rollback would reboot a node that runs workloads
-// again.
+// failInService ends an operation whose harm shows once the node is back in service. A config change is investigated or
+// taken back. Other work only stops the rollout, because a rollback would reboot a node that runs workloads again.
 func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	const remedy = "cordon the Node if its workloads are affected"
 
@@ -81,7 +80,7 @@ func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 		return startRetest(o, s)
 	case mustCompare(o, s):
 		return startCompare(o, s)
-	case !s.Record.PassedNodeChecks:
+	case !s.Record.PassedNodeChecks: // the work was abandoned or urgent, so it is not tested
 		return s.End()
 	case s.Record.Canary.Wanted():
 		return s.At(nodeops.StepCanaryAfter, o.Now)
@@ -147,8 +146,7 @@ func abort(o *Operation) nodeops.State {
 
 func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 
-// afterRestore continues once the Node is uncordoned: with the after-reboot hook, the wait for Longhorn, then the
-// tests.
+// afterRestore picks what follows the uncordon. The order is the after-reboot hook, the wait for Longhorn, the tests.
 func afterRestore(o *Operation) nodeops.State {
 	if o.State.Record.Hooks.InProgress() || o.State.Record.StorageBaseline == nil || o.Deleting {
 		return finishWithHook(o, o.State)

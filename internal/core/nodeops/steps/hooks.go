@@ -85,6 +85,7 @@ func afterHookStep(o *Operation) Decision {
 		return awaitHook(o, nodeops.HookAfterReboot)
 	}
 
+	// Both hooks are done. Clear their record, so that afterRestore goes on to what follows them.
 	withoutHooks := *o
 	withoutHooks.State.Record.Hooks = nodeops.HookRecord{}
 

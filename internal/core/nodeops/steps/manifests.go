@@ -124,6 +124,7 @@ func syncStep(o *Operation) Decision {
 	return attemptSync(o, withManifestWorkloads(o, o.State))
 }
 
+// attemptSync decides to apply the pending manifests, with a warning if Talos may have failed to download one.
 func attemptSync(o *Operation, s nodeops.State) Decision {
 	if unchanged := prose.Names(unchangedDownloads(o)); unchanged != "" {
 		s = s.WithWarning("manifest "+unchanged+" has a new URL, but the node still has its old content", "unless both URLs serve the same content, Talos has failed to download it; check that the node can reach the new URL")

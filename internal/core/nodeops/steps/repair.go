@@ -99,7 +99,7 @@ func rebootAgainStep(o *Operation) Decision {
 		return storeOnly(s)
 	case o.rebooted():
 		s.History.HandledRebootRequest = o.Assessment.Goals[nodeops.KindReboot]
-	case !callLost:
+	case !callLost: // the reboot may still come
 		return storeOnly(s)
 	}
 

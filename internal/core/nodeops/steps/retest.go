@@ -35,8 +35,8 @@ func mustRetest(o *Operation, s nodeops.State) bool {
 	return failedHere && wentBack(o, &s) && !o.State.Abort && !o.superseded()
 }
 
-// wentBack reports whether the node is back on its last good config, as far as that is possible. Without a trial, any
-// config but the new one counts.
+// wentBack reports whether the node is back on its last good config, as far as that is possible. If the work has no
+// Trial, that config is unknown, so any config but the new one counts.
 func wentBack(o *Operation, s *nodeops.State) bool {
 	if withoutTrial := s.Record.Trial == nil && !s.Record.Work.TakesBack(); withoutTrial {
 		return o.Node.Active != nil && !o.runsNewConfig()

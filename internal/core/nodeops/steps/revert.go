@@ -78,6 +78,7 @@ func mustGoBack(o *Operation) bool {
 	case nodeops.StepVerify:
 		return due && next.Key != record.Work.Key
 	case nodeops.StepRestore, nodeops.StepAfterHook:
+		// The cleanup may follow this very revert. Do not repeat that at once.
 		justTried := record.Work.Urgent() && next.Key == record.Work.Key && o.elapsed() < o.Timing.RetryDelay
 		urgentlyDue := due && o.Orders.Urgent
 

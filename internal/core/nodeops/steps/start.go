@@ -151,6 +151,7 @@ func stepAfterPull(o *Operation, record *nodeops.Record) nodeops.Step {
 	return stepAfterCanary(o, record.Work)
 }
 
+// stepAfterCanary returns the step that follows the canary pod's first run, or comes next if there is no such run.
 func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
 	switch {
 	case !work.Reboots():

@@ -392,12 +392,14 @@ func shortenedAfterBoot(deadline Deadline) Deadline {
 	}
 }
 
+// postponed returns the Consequence that abandons the operation, and retries its work after the retry delay.
 func postponed(what string) Consequence {
 	return Consequence{"Postponed for the retry delay", func(o *Operation, cause string) nodeops.State {
 		return o.postpone("%s", prose.WithCause(what, cause))
 	}}
 }
 
+// stuck returns the Consequence that keeps the operation waiting, and tells the user the cause and the remedy.
 func stuck(remedy string) Consequence {
 	return Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
 		return o.State.Stuck("%s", prose.JoinNonEmpty(". ", cause, remedy))

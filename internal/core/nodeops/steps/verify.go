@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
+// allChecks returns the checks that the executor has read (o.Health), and those that follow from the other facts.
 func (o *Operation) allChecks() health.Checks {
 	checks := slices.Clone(o.Health)
 
@@ -37,7 +38,7 @@ func (o *Operation) requiredChecks() health.Checks {
 	switch record := &o.State.Record; {
 	case record.Work.Urgent() && record.Step == nodeops.StepTry:
 		return nil // urgent work in try mode is undone only if the node becomes unreachable
-	case record.Work.Urgent():
+	case record.Work.Urgent(): // it is meant to repair the node, so earlier failures count too
 		return o.allChecks()
 	case record.Work.Kind == nodeops.KindConfig:
 		return o.allChecks().Except(record.Before.FailingChecks)
@@ -220,7 +221,7 @@ func handleNotReady(o *Operation, cause string) nodeops.State {
 		return startRollback(o, s).State
 	case lostOtherVolume(o): // the change is not the cause, and taking it back would reboot the other nodes
 		return o.State.Stuck("the node is not ready: %s", volumesCheck(o).Problem)
-	case o.Assessment.Work.GoesBack() && o.nextWorkMayRepair(): // the user has reverted the change
+	case o.Assessment.Work.GoesBack() && o.nextWorkMayRepair(): // a revert or a take-back is waiting
 		return goBack(o, o.State)
 	case o.canTakeBack() && !o.superseded():
 		return investigateOrBlame(o, o.State, nodeops.HarmOf(o.worstProblem())).Stuck("the node is not ready: %s. %s", problem, obstacle)

@@ -126,7 +126,7 @@ func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 	}
 
 	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unreadable }) {
-		s.Record.Verified = false
+		s.Record.Verified = false // a workload could not be checked, so the change does not count as proven
 	}
 
 	// No third attempt tests whether the change caused these. It stays unverified, so the next node gets all checks.

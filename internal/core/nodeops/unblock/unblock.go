@@ -185,6 +185,7 @@ func revisionOf(set *clusterv1.MachineSet) int {
 	return revision
 }
 
+// remedyFor tells the user how a MachineSet that must not skip the preflight checks can get Machines sooner.
 func (in *Input) remedyFor(set *clusterv1.MachineSet) string {
 	switch {
 	case in.Cluster.Spec.Topology.IsDefined():

@@ -59,6 +59,7 @@ func ReportedVersions(machine *clusterv1.Machine) Versions {
 	return reported
 }
 
+// pathNodeOf returns the versions that a Machine runs and wants, and whether its last upgrade has yet to succeed.
 func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machine *clusterv1.Machine) Node {
 	// clusterctl move drops a Machine's status but keeps its provider ID, which shows that the node exists.
 	n := Node{Name: machine.Name, Runs: ReportedVersions(machine), Unreported: machine.Spec.ProviderID != "" && machine.Status.NodeInfo == nil}

@@ -64,7 +64,7 @@ func (n *Node) needsKubernetes() bool {
 	return !n.Runs.Kubernetes.IsZero() && n.Runs.Kubernetes.Compare(n.Wants.Kubernetes) < 0
 }
 
-// after returns the node's versions after a leg, and whether they change.
+// after returns the versions that the node would have after one upgrade (leg), and whether they differ from now.
 func (n *Node) after(l leg) (Versions, bool) {
 	next := n.Runs
 
@@ -81,7 +81,7 @@ func (n *Node) after(l leg) (Versions, bool) {
 	return next, !next.Talos.Equal(n.Runs.Talos) || !next.Kubernetes.Equal(n.Runs.Kubernetes)
 }
 
-// take applies a leg and returns the nodes that it changes.
+// take simulates one upgrade (leg) on the walk's nodes, and returns the nodes that it changes.
 func (w *walk) take(l leg) []*Node {
 	var moved []*Node
 
@@ -97,16 +97,15 @@ func (w *walk) take(l leg) []*Node {
 	return moved
 }
 
-// next returns the next leg. If there is none, the error is why the walk ends before the desired versions.
-//
-// Talos goes first where its support matrix allows, because new Machines install the final Talos version.
+// next returns the next upgrade (leg) of the path. If there is none, the error is why the path ends before the desired
+// versions. Talos goes first where its support matrix allows, because new Machines install the final Talos version.
 func (w *walk) next() (leg, error) {
 	talos, talosErr := w.checked(w.talosLeg())
 	kubernetes, kubernetesErr := w.checked(w.kubernetesLeg())
 	replacesMachines := controlplane.StrategyOf(w.spec) != controlplanev1.InPlaceRollout
 
 	switch {
-	case kubernetes.begun:
+	case kubernetes.begun: // finish it first
 		return kubernetes, nil
 	case talos.exists():
 		return talos, nil
@@ -190,6 +189,7 @@ func (w *walk) kubernetesLeg() (leg, error) {
 		return controlPlane, nil
 	}
 
+	// Workers follow a version that the API servers already run, so this upgrade counts as begun.
 	catchUp := leg{Versions: Versions{Kubernetes: w.oldestControlPlane()}, begun: true}
 
 	for i := range w.nodes {
