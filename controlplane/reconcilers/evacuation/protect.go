@@ -47,7 +47,9 @@ func onStandby(machine *clusterv1.Machine) bool {
 
 func hasFullHooks(machine *clusterv1.Machine) bool { return hasAnyHook(machine) && !onStandby(machine) }
 
-// syncHooks gives each Machine the hooks of its class. A standby hook reads "unchecked" until a search succeeds.
+// syncHooks sets each Machine's deletion hooks. One that may have data (protected) gets both. A standby Machine has
+// none so far, and gets only the pre-drain hook, so that its deletion waits for one more search for volumes. That hook
+// reads "unchecked" until a search has succeeded.
 func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	var errs []error
 

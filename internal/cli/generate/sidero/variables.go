@@ -144,7 +144,8 @@ func (t *translation) useSamples(patch *yaml.Node) {
 	}
 }
 
-// restoreSamples puts the variables back into a TalosConfigPatch.
+// restoreSamples puts the variables back into a TalosConfigPatch, in place of the sample values that stood in for them
+// during the conversion. A sample that is missing or occurs twice does not show where its variable belongs.
 func (v *variables) restoreSamples(patch *yaml.Node, samples []sample) error {
 	var errs []error
 

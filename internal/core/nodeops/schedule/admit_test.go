@@ -189,7 +189,8 @@ func TestMaintenanceWindowsFollowDaylightSavingTime(t *testing.T) {
 
 // The user's gates must see one disruption at a time. Machines a and b are being deleted: one with the gates hook is
 // still blocked, and one without it is already under way. NextDeletion returns the blocked Machine to release next, and
-// the Machine whose deletion or reboot it must first await.
+// the Machine whose deletion or reboot it must first await. A Machine that has the disruption lease (Leased) does not
+// await one that needs it, because each would wait for the other.
 func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 	for name, test := range map[string]struct {
 		a, b                     schedule.Deletion

@@ -116,9 +116,10 @@ func mustDeferCleanup(o *Operation) bool {
 	record := &o.State.Record
 	cleansUp := record.Step == nodeops.StepRestore || record.Step == nodeops.StepAfterHook
 	needsRepair := o.Disruption.ControlPlane && o.Node.NotReady != ""
-	repairWaits := needsRepair && o.nextWorkMayRepair() && !o.Assessment.Work.GoesBack()
+	repairWaits := needsRepair && o.nextWorkMayRepair() && !o.Assessment.Work.GoesBack() // a revert runs within this operation
+	mustNotWait := record.Aborted || record.CleanupOnly || repairWaits                   // CleanupOnly: it was deferred before
 
-	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.CleanupOnly || repairWaits)
+	return cleansUp && o.Verdict.EndpointDown != "" && mustNotWait && !o.Deleting // a deleted Machine has no later chance
 }
 
 // deferCleanup ends the operation, and stores a reduced record from which the uncordon and the hook can run later.

@@ -75,6 +75,7 @@ func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t 
 		given given
 		want  recovery
 	}{
+		// Another copy exists, so a lost replica is deleted. Once none is left, the annotation is removed.
 		"empty disk":          {given{threeReplicas, reinstalledEmpty}, recovery{DeletesReplica: replicaOnA, ForgetsDisk: "a/disk", Pending: true}},
 		"attached":            {given{threeReplicas, attachedTo("b"), replicaFailedOn("a"), reinstalledEmpty}, recovery{DeletesReplica: replicaOnA, ForgetsDisk: "a/disk", Pending: true}},
 		"never attached":      {given{volumeOn("a b"), replicaEmptyOn("a"), replicaEmptyOn("b"), reinstalledEmpty}, recovery{DeletesReplica: replicaOnA, ForgetsDisk: "a/disk", Pending: true}},
@@ -88,12 +89,14 @@ func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t 
 		"disk is not readable": {given{volumeOn("a b"), reinstalled("a"), diskConditions("a", notReady("NoDiskInfo"))}, recovery{Pending: true}},
 		"disk is unidentified": {given{volumeOn("a b"), reinstalled("a"), unidentified}, recovery{Pending: true}},
 
+		// Nothing is deleted unless this very disk was reinstalled, and its node has reported for long enough.
 		"not reinstalled":       {given{threeReplicas, diskWiped("a")}, recovery{}},
 		"another disk was":      {given{volumeOn("a b"), diskWiped("a"), node("a", func(n *longhorn.Node) { n.Annotations.PreviousDisks = "other" })}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 		"the Node is gone":      {given{threeReplicas, reinstalledEmpty, nodeDeleted("a")}, recovery{}},
 		"the node is not ready": {given{threeReplicas, reinstalledEmpty, nodeDown("a")}, recovery{Pending: true}},
 		"its manager is new":    {given{threeReplicas, reinstalledEmpty, managerReadyFor("a", time.Second)}, recovery{Pending: true}},
 
+		// No other usable copy is known, so the replica stays.
 		"only replica":          {given{volumeOn("a"), reinstalledEmpty}, recovery{Pending: true}},
 		"only replica, failed":  {given{volumeOn("a"), replicaFailedOn("a"), reinstalledEmpty}, recovery{Pending: true}},
 		"only replica, empty":   {given{volumeOn("a"), replicaEmptyOn("a"), reinstalledEmpty}, recovery{Pending: true}},
@@ -103,6 +106,8 @@ func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t 
 		"the other is down":     {given{volumeOn("a b"), nodeDown("b"), reinstalledEmpty}, recovery{Pending: true}},
 		"the status is too old": {given{volumeOn("a b"), attachedTo("c"), managerDown("c"), reinstalledEmpty}, recovery{Pending: true}},
 
+		// Ichor starts no rebuild that the user has turned off, or that Longhorn's own setting covers. It ends its rebuild
+		// once the volume has as many replicas as the nodes allow.
 		"volume opts out": {given{threeReplicas, offlineRebuilding("disabled"), replicaFailedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 		"setting is on":   {given{threeReplicas, setting("offline-replica-rebuilding", "true"), replicaFailedOn("a"), reinstalled("a")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 		"rebuilding":      {given{volumeOn("b c"), wantsReplicas(3), rebuildStartedByIchor}, recovery{Pending: true}},
