@@ -232,7 +232,7 @@ func TestRollingUpdateThatBeganEarlierIsNotBlamed(t *testing.T) {
 			g.Expect(err).NotTo(HaveOccurred())
 
 			w.pods["proxy"].DeletionTimestamp = &metav1.Time{Time: w.now}
-			g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+			g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("MayBeFromOperation", blamed)))
 		})
 	}
 }
@@ -256,7 +256,7 @@ func TestPendingPodOfAnotherNodeIsNotBlamed(t *testing.T) {
 			w.unschedulable("web")
 			w.web.Status.AvailableReplicas--
 
-			g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+			g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("MayBeFromOperation", blamed)))
 		})
 	}
 }

@@ -60,11 +60,11 @@ func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
 
 	// The run is incomplete until the peer on w2 has an address, which the probe needs.
 	g.Expect(run.Start(ctx, "w2")).To(Succeed())
-	g.Expect(run.Observe(ctx)).To(And(HaveField("Exists", true), HaveField("Incomplete", true)))
+	g.Expect(run.Observe(ctx)).To(And(HaveField("Exists", true), HaveField("AwaitsPeerPod", true)))
 
 	run.addPod(t, rolePeer, "w2", corev1.PodStatus{Phase: corev1.PodRunning, PodIP: "fd00::2"})
 	g.Expect(run.Start(ctx, "w2")).To(Succeed())
-	g.Expect(run.Observe(ctx)).To(And(HaveField("Incomplete", false), HaveField("Done", false)))
+	g.Expect(run.Observe(ctx)).To(And(HaveField("AwaitsPeerPod", false), HaveField("Done", false)))
 	g.Expect(run.jobs(t)).To(HaveLen(3))
 
 	evaluator, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
@@ -91,7 +91,7 @@ func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
 
 	g.Expect(run.Stop(ctx)).To(Succeed())
 	g.Expect(run.jobs(t)).To(BeEmpty())
-	g.Expect(run.Observe(ctx)).To(And(HaveField("Exists", false), HaveField("Unreleased", HaveSuffix("PersistentVolume pv"))))
+	g.Expect(run.Observe(ctx)).To(And(HaveField("Exists", false), HaveField("VolumeProblem", HaveSuffix("PersistentVolume pv"))))
 }
 
 // Each case gives the canary pod a node and a status. The fields done and want are whether the run has ended, and its

@@ -95,16 +95,16 @@ func (r *rowBuilder) text(f *model.Field, pointer string) string {
 	}
 
 	// The first version has a separate column.
-	text := sinceSentence.ReplaceAllString(f.Note, "")
+	sentences := []string{sinceSentence.ReplaceAllString(f.Note, "")}
 
 	values := r.in.Since.FirstValues[r.kind][pointer]
 	for _, value := range slices.Sorted(maps.Keys(values)) {
 		if offered := offeredValues(f); offered == nil || slices.Contains(offered, value) {
-			text += fmt.Sprintf(" `%s` since Talos %s.", value, minor(values[value]))
+			sentences = append(sentences, fmt.Sprintf("`%s` since Talos %s.", value, minor(values[value])))
 		}
 	}
 
-	return strings.TrimPrefix(text, " ")
+	return strings.TrimPrefix(strings.Join(sentences, " "), " ")
 }
 
 // offeredValues returns a field's enum values, or nil if it is not an enum.

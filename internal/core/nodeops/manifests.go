@@ -97,7 +97,7 @@ func Without[T comparable](items, others []T) (rest []T) {
 
 // ManifestProgress is what a running operation remembers about its work's manifests.
 type ManifestProgress struct {
-	// TriedObjects are the objects of those manifests while the config is in try mode, in which Talos already creates the missing objects.
+	// TriedObjects are the objects of those manifests during try mode, in which Talos already creates missing ones.
 	TriedObjects []ObjectRef `json:"tried,omitempty"`
 
 	// QueuedForWork is set to the Work.Key once the work's manifests have been added to the node's ManifestSync.
@@ -111,7 +111,7 @@ type ManifestTrial struct {
 	// Unhealthy names the Machines that were already unhealthy before the change.
 	Unhealthy []string `json:"unhealthy,omitempty"`
 
-	// UnrevertedObjects are the objects that the change has added, and that stay in the cluster while it is undone for an investigation.
+	// UnrevertedObjects were added by the change, and stay in the cluster while it is undone for an investigation.
 	UnrevertedObjects []ObjectRef `json:"spared,omitempty"`
 
 	RevertedObjects RevertedObjects `json:"withdrawal,omitzero"`

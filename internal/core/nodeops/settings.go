@@ -38,7 +38,7 @@ type Settings struct {
 	// PoolMaxUnavailable is the pool's own limit, or nil.
 	PoolMaxUnavailable *intstr.IntOrString
 
-	// Prohibition is why no operation may start on the Machine, such as a lock or the mode PlanOnly. Pending work is then only reported.
+	// Prohibition is why no operation may start, such as a lock or the mode PlanOnly. Work is then only reported.
 	Prohibition Blocker
 
 	Windows       []controlplanev1.MaintenanceWindow

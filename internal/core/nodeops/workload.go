@@ -65,7 +65,7 @@ type Outage struct {
 
 	Cause string
 
-	// MayBeFromOperation is true if the operation may be the cause. It is false if the workload is being updated, or only fails on other nodes.
+	// MayBeFromOperation is false if the workload is being updated, or only fails on other nodes.
 	MayBeFromOperation bool
 
 	// Stalled is true if no pod is starting that could end the outage.

@@ -135,7 +135,7 @@ func upgradeDuringAnOperation(c *cluster) {
 	c.t.Log("Let the worker become ready")
 	c.setNeverReady(upgrading, "")
 	c.awaitIdle()
-	c.Expect(operation(c)).To(And(HaveField("History.Last", id), HaveField("History.Upgraded", Not(BeEmpty()))))
+	c.Expect(operation(c)).To(And(HaveField("History.LastOperation", id), HaveField("History.LastUpgrade", Not(BeEmpty()))))
 	c.Expect(c.plan(c).Nodes).To(ContainElement(And(HaveField("Machine", upgrading.Name), HaveField("Current.Version", newerTalos))))
 	c.Expect(c.nodes(c)).To(Equal(before), "the new release finds nothing else to do")
 }

@@ -246,8 +246,7 @@ func (w *watcher) evaluate() {
 			continue
 		}
 
-		lostInReboot := stillChanging(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
-		if lostInReboot && !trial.MayBeReclaimed() {
+		if lostInReboot(m) && !trial.MayBeReclaimed() {
 			w.failRollout(m, "the node did not return from its reboot")
 		}
 
@@ -283,6 +282,11 @@ func (w *watcher) isWatched(trial *nodeops.Trial) bool {
 	inPeriod := w.watchedAndDesired[trial.Rollout] || w.recent[trial.Rollout]
 
 	return (inPeriod && w.Timing.WatchPeriod(trial) > 0) || w.watchedEarlier(trial) != nil
+}
+
+// lostInReboot reports whether the node has not returned from the reboot for its last config change.
+func lostInReboot(m *nodeops.Machine) bool {
+	return stillChanging(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
 }
 
 // machineToBlame returns the Machine that was changed last among those whose change can have caused a symptom, or nil.

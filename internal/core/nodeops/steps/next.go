@@ -109,7 +109,7 @@ func decide(o *Operation) Decision {
 		return storeOnly(o.State.Stuck("this release of Ichor does not know the step; restore the release that started the operation"))
 	case rules.Cancelable && isCanceled(o):
 		return storeOnly(o.abandon(o.State))
-	case o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline): // the manager's own network is down
+	case managerIsOffline(o):
 		return waitForNetwork(o)
 	case mustGoBack(o):
 		return storeOnly(goBack(o, o.State))
@@ -118,6 +118,11 @@ func decide(o *Operation) Decision {
 	default:
 		return restoreDefaultFirst(o, rebootIfRequested(o, enforceDeadline(o, rules.run(o))))
 	}
+}
+
+// managerIsOffline reports whether the manager's own network explains why the node is unreachable.
+func managerIsOffline(o *Operation) bool {
+	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
 }
 
 // waitForNetwork waits without a deadline. It forgets any harm short of a crash, which the lost network may explain.
