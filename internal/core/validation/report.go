@@ -97,7 +97,12 @@ func (f Fault) Error() *field.Error {
 
 // Sentences returns all warnings formatted for an admission response.
 func (r *Report) Sentences() []string {
-	return append(xslices.Map(r.Warnings, Warning.String), r.Rendered...)
+	sentences := make([]string, 0, len(r.Warnings)+len(r.Rendered))
+	for _, warning := range r.Warnings {
+		sentences = append(sentences, warning.String())
+	}
+
+	return append(sentences, r.Rendered...)
 }
 
 func (r *Report) fail(path *field.Path, message string) {
