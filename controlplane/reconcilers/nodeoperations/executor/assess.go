@@ -53,7 +53,7 @@ type poll struct {
 
 // assessor polls a node, compares it with its desired state, and hands the result to the scheduler.
 type assessor struct {
-	storedOperation
+	*storedOperation
 
 	scope  *scope.Scope
 	inputs *inputs.Reader
@@ -63,12 +63,12 @@ type assessor struct {
 	reportConfig bool
 }
 
-func newAssessor(s *scope.Scope, inputs *inputs.Reader, stored storedOperation, facts steps.Operation) assessor {
-	return assessor{storedOperation: stored, scope: s, inputs: inputs, takesBack: facts.TakesBack(), reportConfig: facts.Settings.ReportConfig}
+func newAssessor(s *scope.Scope, inputs *inputs.Reader, stored *storedOperation, facts *steps.Operation) *assessor {
+	return &assessor{storedOperation: stored, scope: s, inputs: inputs, takesBack: facts.TakesBack(), reportConfig: facts.Settings.ReportConfig}
 }
 
 // poll reads the node and assesses it. A failed read also gives a result, because the scheduler waits for every node's.
-func (a assessor) poll(ctx context.Context, now time.Time) poll {
+func (a *assessor) poll(ctx context.Context, now time.Time) poll {
 	if !a.machine.Status.NodeRef.IsDefined() {
 		findAddresses(ctx, a.scope, a.machine)
 	}
@@ -79,13 +79,13 @@ func (a assessor) poll(ctx context.Context, now time.Time) poll {
 }
 
 // reassess compares the node as an earlier poll found it with the current desired state, without reading it again.
-func (a assessor) reassess(ctx context.Context, earlier poll) poll {
+func (a *assessor) reassess(ctx context.Context, earlier poll) poll {
 	return a.evaluate(ctx, earlier.Node, earlier.began, nil)
 }
 
 // evaluate compares a node with its desired state, and shares the result with the scheduler. If reading the node has
 // failed (readErr), the result says that its state is unknown. began is when that read began.
-func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Time, readErr error) poll {
+func (a *assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Time, readErr error) poll {
 	p := poll{Poll: steps.Poll{Node: node}, began: began}
 
 	var err error
@@ -99,7 +99,7 @@ func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Ti
 	}
 
 	if !a.machine.Status.NodeRef.IsDefined() {
-		p.result.ServiceError = inspectUnjoined(ctx, a.scope, a.storedOperation, p.Poll)
+		p.result.ServiceError = inspectUnjoined(ctx, a.scope, *a.storedOperation, p.Poll)
 	}
 
 	p.Assessment = p.result.Assessment
@@ -120,7 +120,7 @@ func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Ti
 }
 
 // readNode reads the node from Talos. To save a call, an idle Machine reuses the poll that just ended its operation.
-func (a assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, error) {
+func (a *assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, error) {
 	last := a.scope.Memory.Result(a.machine.Name)
 	idle := !a.state.Running() && (a.grantedID == "" || a.grantedID == a.state.History.LastOperation)
 
@@ -133,7 +133,7 @@ func (a assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, er
 
 // keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing
 // without a current assessment. It also stores that poll, so that the next reconcile need not read the node again.
-func (a assessor) keepFinalPoll(ctx context.Context, final poll) poll {
+func (a *assessor) keepFinalPoll(ctx context.Context, final poll) poll {
 	expired := a.scope.Clock.Since(final.began) >= finalPollLifetime
 	if expired || final.Unreachable != "" || !a.machine.DeletionTimestamp.IsZero() {
 		return final
@@ -148,7 +148,7 @@ func (a assessor) keepFinalPoll(ctx context.Context, final poll) poll {
 }
 
 // assess compares the node with its desired state, and also returns the Machine's TalosConfig.
-func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.TalosConfig, scope.Result, error) {
+func (a *assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.TalosConfig, scope.Result, error) {
 	config := &bootstrapv1.TalosConfig{}
 	name := a.machine.Spec.Bootstrap.ConfigRef.Name
 
@@ -206,7 +206,7 @@ func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.T
 }
 
 // assessmentKey is a digest of everything that an assessment depends on, except for the node's disks.
-func (a assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.Node) string {
+func (a *assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.Node) string {
 	history := &a.state.History
 	annotations := a.machine.Annotations
 	reboot, rebootRequested := annotations[controlplanev1.RebootAnnotation]
@@ -243,7 +243,7 @@ func unknownResult(why string) scope.Result {
 
 // subject collects the input of assess.Assess, and the generation of each object that the desired config comes from. It
 // returns an error only if a read fails. The user's errors go into the subject's InputErr.
-func (a assessor) subject(
+func (a *assessor) subject(
 	ctx context.Context, config *bootstrapv1.TalosConfig, node nodeops.Node, kubernetesVersion string,
 ) (assess.Subject, map[machineconfig.ObjectKey]int64, error) {
 	machine := machineconfig.NewMachine(a.machine)
@@ -294,7 +294,7 @@ func (a assessor) subject(
 
 // ownKubernetesVersion returns the version to render for: the Machine's, or for a worker on an upgrade path, the one
 // that the path allows now. It reads the running versions from the node, because a move drops the Machine's status.
-func (a assessor) ownKubernetesVersion(node nodeops.Node) string {
+func (a *assessor) ownKubernetesVersion(node nodeops.Node) string {
 	specified := upgradepath.KubernetesOf(a.scope.TCP, a.machine)
 	if a.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(a.machine) {
 		return specified

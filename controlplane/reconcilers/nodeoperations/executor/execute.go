@@ -24,7 +24,7 @@ type actor struct {
 	inputs   *inputs.Reader
 	tasks    *scope.Tasks
 	store    *stateStore
-	observed observation
+	observed *observation
 
 	// reverted is what SyncManifests has done about an undone change.
 	reverted nodeops.RevertedObjects
@@ -48,7 +48,7 @@ func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 			return err
 		}
 
-		a.observed = a.observed.withPoll(a.assessor().reassess(ctx, a.observed.poll))
+		a.observed.setPoll(a.assessor().reassess(ctx, a.observed.poll))
 
 		return a.execute(ctx, steps.Next(a.observed.facts))
 	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
@@ -85,7 +85,7 @@ func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
 	}
 
 	if wasRunning {
-		a.observed = a.observed.withPoll(a.assessor().keepFinalPoll(ctx, a.observed.poll))
+		a.observed.setPoll(a.assessor().keepFinalPoll(ctx, a.observed.poll))
 	}
 
 	return errors.Join(completeUpdate(ctx, a.scope, a.store.machine, a.observed.poll), uncordonLeftover(ctx, a.scope, a.store.storedOperation))
@@ -169,7 +169,7 @@ func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err erro
 	facts := a.observed.facts
 	record := facts.State.Record
 	nodes := a.scope.Talos
-	once := a.store.onceGuard(a.observed, decision.State)
+	once := a.store.onceGuard(*a.observed, decision.State)
 
 	switch action := decision.Action.(type) {
 	case steps.Pull:
@@ -229,8 +229,8 @@ func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err erro
 
 func (a *actor) nodeName() string { return a.scope.NodeName(a.store.machine) }
 
-func (a *actor) assessor() assessor {
-	return newAssessor(a.scope, a.inputs, a.store.storedOperation, a.observed.facts)
+func (a *actor) assessor() *assessor {
+	return newAssessor(a.scope, a.inputs, &a.store.storedOperation, &a.observed.facts)
 }
 
 // save writes the next state to the Machine, and updates the observed facts to what is stored.
@@ -282,7 +282,7 @@ func (a *actor) confirm(ctx context.Context) error {
 
 	if a.observed.facts.State.Record.Work.Light() {
 		polled.Node.Persistent = polled.Node.Active
-		a.observed = a.observed.withPoll(polled)
+		a.observed.setPoll(polled)
 	} else {
 		a.scope.WakeExecutor(a.store.machine.Name, scope.BatchDelay)
 	}

@@ -65,9 +65,14 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		s.Talos = nodes
 	}
 
-	observer := observer{scope: s, inputs: e.inputs, baselines: &e.baselines, stored: stored, hasTask: cancelTask != nil}
+	observer := observer{scope: s, inputs: e.inputs, baselines: &e.baselines, stored: &stored, hasTask: cancelTask != nil}
 
-	seen, decision, err := observer.observeAndDecide(ctx)
+	seen, err := observer.observe(ctx)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	decision, err := observer.decide(ctx, seen)
 	if err != nil {
 		return ctrl.Result{}, err
 	}

@@ -44,16 +44,26 @@ func pollOf(f *scopetest.Fixture) poll {
 	return poll{Poll: f.Facts.Poll, config: f.Config, result: f.Result}
 }
 
-func observationOf(f *scopetest.Fixture) observation {
-	return observation{facts: f.Facts, poll: pollOf(f), safety: f.Safety}
+func observationOf(f *scopetest.Fixture) *observation {
+	return &observation{facts: f.Facts, poll: pollOf(f), safety: f.Safety}
 }
 
-func observerOf(f *scopetest.Fixture) observer {
-	return observer{scope: f.Scope, inputs: inputs.NewReader(f.Client, f.Client, f.Client), baselines: &probes.Baselines{}, stored: storedOf(f)}
+func observerOf(f *scopetest.Fixture) *observer {
+	return &observer{scope: f.Scope, inputs: inputs.NewReader(f.Client, f.Client, f.Client), baselines: &probes.Baselines{}, stored: new(storedOf(f))}
 }
 
-func assessorOf(f *scopetest.Fixture) assessor {
-	return newAssessor(f.Scope, observerOf(f).inputs, storedOf(f), f.Facts)
+func assessorOf(f *scopetest.Fixture) *assessor {
+	return newAssessor(f.Scope, observerOf(f).inputs, new(storedOf(f)), &f.Facts)
+}
+
+// disruptionFacts returns the Fixture's facts with the input of the safety check, without a remote read.
+func disruptionFacts(t *testing.T, f *scopetest.Fixture) steps.Operation {
+	t.Helper()
+
+	seen := observationOf(f)
+	NewWithT(t).Expect(observerOf(f).addDisruption(t.Context(), seen, noRemoteReads)).To(Succeed())
+
+	return seen.facts
 }
 
 func storeOf(f *scopetest.Fixture) *stateStore { return &stateStore{storedOf(f), f.Scope} }
@@ -213,7 +223,7 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 		"to be remediated":        {Given: scopetest.HasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), Want: seen{deletionWaits: true}},
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) seen {
 		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
-		facts := nodeopstest.Must(observerOf(f).withDisruption(t.Context(), observationOf(f), noRemoteReads)).facts
+		facts := disruptionFacts(t, f)
 
 		return seen{disrupted: facts.Disruption.Request.Disrupted, deletionWaits: facts.DeletionWaits}
 	})
@@ -228,7 +238,7 @@ func TestStorageCheckCountsANodeAsDrainedOnlyOnceTheDrainStepHasEnded(t *testing
 		"StopStorage":          {Given: scopetest.At(nodeops.StepStopStorage, nodeopstest.Upgrade), Want: true},
 		"Recheck":              {Given: scopetest.At(nodeops.StepRecheck, nodeopstest.Upgrade), Want: true},
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (drained bool) {
-		facts := nodeopstest.Must(observerOf(f).withDisruption(t.Context(), observationOf(f), noRemoteReads)).facts
+		facts := disruptionFacts(t, f)
 
 		return facts.Disruption.Request.Drained
 	})
@@ -399,7 +409,7 @@ func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 	g.Expect(seen.facts).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
 }
 
-// withStep reads from the workload cluster only what the step requests in its last argument. The first call requests
+// addStep reads from the workload cluster only what the step requests in its last argument. The first call requests
 // nothing, although a canary pod is configured. The second requests the drain, canary and workload state, but the
 // canary is off and the cluster has never served.
 func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
@@ -408,11 +418,14 @@ func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 
 	// There is no ClusterCache, so any request to the workload cluster would panic.
 	f.Facts.Settings.Canary.Image = "image"
-	g.Expect(observerOf(f).withStep(t.Context(), observationOf(f), noRemoteReads).facts.Canary).To(BeZero())
+	seen := observationOf(f)
+	observerOf(f).addStep(t.Context(), seen, noRemoteReads)
+	g.Expect(seen.facts.Canary).To(BeZero())
 
 	f.Facts.Settings.Canary.Image = ""
 	f.Facts.Disruption.NeverServed = true // no canary, and a cluster that has never served
-	seen := observerOf(f).withStep(t.Context(), observationOf(f), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
+	seen = observationOf(f)
+	observerOf(f).addStep(t.Context(), seen, steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
 
 	g.Expect(seen.facts).To(And(HaveField("DrainWaitsFor", ""), HaveField("Canary", BeZero())))
 }

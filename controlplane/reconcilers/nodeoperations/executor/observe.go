@@ -31,7 +31,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// observation is everything that one reconcile has read.
+// observation is everything that one reconcile has read. It is passed by pointer, because copies of it would double
+// the stack of every concurrent reconcile.
 type observation struct {
 	// facts is the plain data from which steps.Next decides.
 	facts steps.Operation
@@ -46,15 +47,13 @@ type observation struct {
 	lastKnownNode string
 }
 
-func (seen observation) withPoll(polled poll) observation {
+func (seen *observation) setPoll(polled poll) {
 	seen.poll = polled
 	seen.facts.Poll = polled.Poll
-
-	return seen
 }
 
 // safetyCheckTime returns the time of the oldest fact of the safety check. It is zero for work that no rule applies to.
-func (seen observation) safetyCheckTime() time.Time {
+func (seen *observation) safetyCheckTime() time.Time {
 	if len(safety.Needs(seen.facts.Disruption.ControlPlane, &seen.facts.State.Record.Work)) == 0 {
 		return time.Time{}
 	}
@@ -68,25 +67,20 @@ type observer struct {
 	scope     *scope.Scope
 	inputs    *inputs.Reader
 	baselines *probes.Baselines
-	stored    storedOperation
+	stored    *storedOperation
 
 	// hasTask is true if a call of this manager still runs in the background.
 	hasTask bool
 }
 
-// observeAndDecide returns the next decision, and the facts behind it. If the decision would disrupt the node or
-// advance the operation on facts that are cached or no longer recent, it reads those again, and decides once more.
-func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Decision, error) {
-	seen, err := o.observe(ctx)
-	if err != nil {
-		return seen, steps.Decision{}, err
-	}
-
+// decide returns the next decision. If that would disrupt the node or advance the operation on facts that are cached or
+// no longer recent, it reads those again into seen, and decides once more.
+func (o *observer) decide(ctx context.Context, seen *observation) (steps.Decision, error) {
 	decision := steps.Next(seen.facts)
 	evicts := seen.drain.pending.Evicts()
 
 	if !seen.facts.NeedsFreshStorage(decision, evicts) && !seen.facts.Disrupts(decision, evicts) {
-		return seen, decision, nil
+		return decision, nil
 	}
 
 	// Read Longhorn live. A live read of the workers lists all Nodes, which is costly, so only a reboot gets it.
@@ -99,33 +93,45 @@ func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Deci
 	outdated := func(fact safety.Fact) bool { return !seen.safety.Current(o.scope, fact) }
 
 	if !slices.ContainsFunc(seen.facts.Needs(reads), outdated) {
-		return seen, decision, nil
+		return decision, nil
 	}
 
-	if seen, err = o.withDisruption(ctx, seen, reads); err != nil {
-		return seen, decision, err
+	if err := o.addDisruption(ctx, seen, reads); err != nil {
+		return decision, err
 	}
 
 	// If the live reads were slow, the time and the drain's progress are outdated in turn.
 	if now := o.scope.Clock.Now(); expiry.Age(seen.facts.Now, now) > expiry.Recent {
 		seen.facts.Now = now
-		seen = o.withDrain(ctx, seen, reads)
+		o.addDrain(ctx, seen, reads)
 	}
 
-	return seen, steps.Next(seen.facts), nil
+	return steps.Next(seen.facts), nil
 }
 
-// observe reads the node, and then what the running step needs. An idle Machine gets what starting an operation needs.
-func (o observer) observe(ctx context.Context) (observation, error) {
+// observe reads the node, and then what the Machine's operation needs.
+func (o *observer) observe(ctx context.Context) (*observation, error) {
+	seen := o.newObservation(ctx)
+
+	if !seen.facts.Deleting {
+		seen.setPoll(newAssessor(o.scope, o.inputs, o.stored, &seen.facts).poll(ctx, seen.facts.Now))
+	}
+
+	o.addNode(ctx, seen)
+
+	return seen, o.addOperation(ctx, seen)
+}
+
+// addOperation adds what the running step needs. An idle Machine gets what starting an operation needs.
+func (o *observer) addOperation(ctx context.Context, seen *observation) error {
 	machine := o.stored.machine
-	seen := o.observeNode(ctx)
 	facts := &seen.facts
 
 	if !facts.State.Running() {
 		facts.StartFacts = readStartFacts(ctx, o.scope, machine, *facts)
 		facts.Outages = newWorkloadReader(o.scope, machine, *facts).outages(ctx, facts.AwaitedWorkloads())
 
-		return seen, nil
+		return nil
 	}
 
 	reads := facts.Reads()
@@ -138,23 +144,26 @@ func (o observer) observe(ctx context.Context) (observation, error) {
 	facts.WorkloadFacts = readWorkloads(ctx, o.scope, machine, *facts)
 
 	if facts.NeedsOnlyPoll(facts.State.Record.Work) {
-		return o.withStep(ctx, seen, reads&(steps.ReadsHealth|steps.ReadsCanary)), nil // no safety rule applies
+		o.addStep(ctx, seen, reads&(steps.ReadsHealth|steps.ReadsCanary)) // no safety rule applies
+
+		return nil
 	}
 
-	seen, err := o.withDisruption(ctx, seen, reads)
-	if err != nil {
-		return seen, err
+	if err := o.addDisruption(ctx, seen, reads); err != nil {
+		return err
 	}
 
-	return o.withStep(ctx, seen, reads), nil
+	o.addStep(ctx, seen, reads)
+
+	return nil
 }
 
-// observeNode polls the node, and collects the facts that every step and an idle Machine need.
-func (o observer) observeNode(ctx context.Context) observation {
+// newObservation starts an observation with the facts that need no call to Talos.
+func (o *observer) newObservation(ctx context.Context) *observation {
 	machine := o.stored.machine
 	verdict := o.scope.Memory.Verdict()
 
-	seen := observation{facts: steps.Operation{
+	seen := &observation{facts: steps.Operation{
 		Now:             o.scope.Clock.Now(),
 		Timing:          o.scope.OperationTiming,
 		Settings:        nodeops.SettingsFor(o.scope.TCP, machine),
@@ -168,11 +177,14 @@ func (o observer) observeNode(ctx context.Context) observation {
 		Disruption:      safety.Disruption{ControlPlane: util.IsControlPlaneMachine(machine)},
 	}}
 	seen.lastKnownNode = nextLastKnownNode(ctx, o.scope, machine)
-	facts := &seen.facts
 
-	if !facts.Deleting {
-		seen = seen.withPoll(newAssessor(o.scope, o.inputs, o.stored, *facts).poll(ctx, facts.Now))
-	}
+	return seen
+}
+
+// addNode adds the facts that follow from the poll, and that every step and an idle Machine need.
+func (o *observer) addNode(ctx context.Context, seen *observation) {
+	machine := o.stored.machine
+	facts := &seen.facts
 
 	if facts.ReadsDefaultEntry() {
 		facts.DefaultEntry, _ = o.scope.Talos.DefaultEntry(ctx, machine.Name, facts.Node.UKI) // An error leaves it unread.
@@ -184,18 +196,16 @@ func (o observer) observeNode(ctx context.Context) observation {
 	facts.Proven = o.scope.Verified[signature]
 	facts.ProvenInPool = o.scope.Proofs[nodeops.ProofOf(facts.Disruption.ControlPlane, &facts.Settings, signature)]
 	facts.Manifests = readManifestState(ctx, o.scope.Talos, machine.Name, *facts)
-
-	return seen
 }
 
-// withStep adds the facts about the drain, canary pod, installer, health and virtual IP, as far as reads asks for them.
-func (o observer) withStep(ctx context.Context, seen observation, reads steps.Reads) observation {
+// addStep adds the facts about the drain, canary pod, installer, health and virtual IP, as far as reads asks for them.
+func (o *observer) addStep(ctx context.Context, seen *observation, reads steps.Reads) {
 	if seen.facts.Deleting {
-		return seen
+		return
 	}
 
 	machine := o.stored.machine
-	seen = o.withDrain(ctx, seen, reads)
+	o.addDrain(ctx, seen, reads)
 	facts := &seen.facts
 
 	if reads.Has(steps.ReadsCanary) && facts.Settings.Canary.Image != "" {
@@ -213,24 +223,20 @@ func (o observer) withStep(ctx context.Context, seen observation, reads steps.Re
 	if reads.Has(steps.ReadsVIP) {
 		facts.HoldsVIP = holdsVIP(ctx, o.scope.Talos, machine.Name, *facts)
 	}
-
-	return seen
 }
 
-// withDrain adds the drain's progress if reads asks for it. A cluster that never had an API server has no pods.
-func (o observer) withDrain(ctx context.Context, seen observation, reads steps.Reads) observation {
+// addDrain adds the drain's progress if reads asks for it. A cluster that never had an API server has no pods.
+func (o *observer) addDrain(ctx context.Context, seen *observation, reads steps.Reads) {
 	if reads.Has(steps.ReadsDrain) && !seen.facts.Disruption.NeverServed {
 		seen.drain = readDrain(ctx, o.scope, o.stored.machine, seen.facts)
 		seen.facts.DrainFacts = seen.drain.DrainFacts
 	}
-
-	return seen
 }
 
 // mayBeInstalling reports whether the installer may still run, and assumes so after an error. Querying Talos briefly
 // takes the lock that an install needs. So it returns true without a query at the start of the step, and while this
 // manager's own install call is running.
-func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
+func (o *observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
 	if o.hasTask || now.Sub(o.stored.state.Record.Since) <= o.scope.OperationTiming.CallGrace {
 		return true
 	}
@@ -240,15 +246,15 @@ func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
 	return installing || err != nil
 }
 
-// withDisruption adds the input of the safety check: the Nodes that other work disrupts, and the facts in reads.
-func (o observer) withDisruption(ctx context.Context, seen observation, reads steps.Reads) (observation, error) {
+// addDisruption adds the input of the safety check: the Nodes that other work disrupts, and the facts in reads.
+func (o *observer) addDisruption(ctx context.Context, seen *observation, reads steps.Reads) error {
 	machine := o.stored.machine
 	facts := &seen.facts
 	record := facts.State.Record
 
 	machines, err := o.relevantMachines(ctx, reads)
 	if err != nil {
-		return seen, err
+		return err
 	}
 
 	var disrupted []string
@@ -272,7 +278,7 @@ func (o observer) withDisruption(ctx context.Context, seen observation, reads st
 	seen.safety.NeverServed = o.scope.NeverServed(machines)
 
 	if err := seen.safety.Read(ctx, o.scope, facts.Needs(reads)...); err != nil {
-		return seen, err
+		return err
 	}
 
 	if facts.VerifiesEtcdUpgrade() || facts.RecordsEtcd() {
@@ -283,11 +289,11 @@ func (o observer) withDisruption(ctx context.Context, seen observation, reads st
 	// These two steps follow the drain.
 	facts.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
 
-	return seen, nil
+	return nil
 }
 
 // relevantMachines returns the Machines that the safety check must see.
-func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
+func (o *observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
 	machine := o.stored.machine
 
 	joinedWorker := machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(machine)

@@ -37,7 +37,7 @@ const saveAttempts = 5
 
 // save writes next to the Machine, and retries after unrelated writes. It returns the conflict if the spec or the
 // stored state has changed.
-func (s *stateStore) save(ctx context.Context, seen observation, next nodeops.State) error {
+func (s *stateStore) save(ctx context.Context, seen *observation, next nodeops.State) error {
 	for attempt := 1; ; attempt++ {
 		err := s.write(ctx, seen, next)
 		if !apierrors.IsConflict(err) || attempt == saveAttempts || !s.refresh(ctx) {
@@ -48,9 +48,10 @@ func (s *stateStore) save(ctx context.Context, seen observation, next nodeops.St
 
 // write stores next in the Machine's annotations, along with those that describe the node. It fails with a conflict if
 // the Machine has changed since it was read.
-func (s *stateStore) write(ctx context.Context, seen observation, next nodeops.State) error {
-	seen.facts.State = s.state
-	next.Record.Timeout = seen.facts.TimeoutOf(next)
+func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.State) error {
+	facts := seen.facts
+	facts.State = s.state
+	next.Record.Timeout = facts.TimeoutOf(next)
 
 	changed := s.machine.DeepCopy()
 	changed.Annotations = map[string]string{}
@@ -74,7 +75,7 @@ func (s *stateStore) write(ctx context.Context, seen observation, next nodeops.S
 		return err
 	}
 
-	announce(ctx, s.scope, s.machine, seen.facts, next)
+	announce(ctx, s.scope, s.machine, facts, next)
 	s.machine = changed
 	s.state = next
 
@@ -85,13 +86,13 @@ func (s *stateStore) write(ctx context.Context, seen observation, next nodeops.S
 // been stored on the Machine, and only while the safety check that allowed it is still recent.
 func (s *stateStore) onceGuard(seen observation, next nodeops.State) talos.Once {
 	return talos.Once{BootID: seen.facts.Node.BootID, Checked: seen.safetyCheckTime(), Claim: func(ctx context.Context) error {
-		return s.claim(ctx, seen, next.At(next.Record.Step, s.scope.Clock.Now()))
+		return s.claim(ctx, &seen, next.At(next.Record.Step, s.scope.Clock.Now()))
 	}}
 }
 
 // claim stores the state that must precede a call to the node. It fails if the Cluster is paused, because clusterctl
 // move may then be copying the Machines.
-func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.State) error {
+func (s *stateStore) claim(ctx context.Context, seen *observation, next nodeops.State) error {
 	// To save a request on every worker, light work first tries the cached pause, which the scheduler just read live.
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(s.machine)
 
