@@ -5,6 +5,7 @@ package operations_test
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -157,6 +158,16 @@ func launch(t *testing.T, program string, of installation.Provider, env []string
 
 		g.Expect(provider.Kill()).To(Succeed())
 	})
+
+	// The readiness probe does not cover the diagnostics server, which may start to listen a moment later.
+	g.Eventually(func() error {
+		connection, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", provider.DiagnosticsAddress)
+		if err != nil {
+			return err
+		}
+
+		return connection.Close()
+	}, waitTimeout).Should(Succeed())
 
 	return &manager{Provider: provider, t: t}
 }
