@@ -106,7 +106,7 @@ func (l *leftovers) add(format string, args ...any) {
 	l.findings = append(l.findings, fmt.Sprintf(format, args...))
 }
 
-// leftovers returns the data that is still on a host in maintenance mode, if it has been a node, whoever reset it.
+// leftovers returns the data that is still on a former node in maintenance mode, regardless of who reset it.
 func (s Snapshot) leftovers() leftovers {
 	var left leftovers
 
