@@ -68,7 +68,7 @@ func newAssessor(s *scope.Scope, inputs *inputs.Reader, stored *storedOperation,
 }
 
 // poll reads the node and assesses it. A failed read also gives a result, because the scheduler waits for every node's.
-func (a *assessor) poll(ctx context.Context, now time.Time) poll {
+func (a *assessor) poll(ctx context.Context, now time.Time) *poll {
 	if !a.machine.Status.NodeRef.IsDefined() {
 		findAddresses(ctx, a.scope, a.machine)
 	}
@@ -79,14 +79,14 @@ func (a *assessor) poll(ctx context.Context, now time.Time) poll {
 }
 
 // reassess compares the node as an earlier poll found it with the current desired state, without reading it again.
-func (a *assessor) reassess(ctx context.Context, earlier poll) poll {
+func (a *assessor) reassess(ctx context.Context, earlier *poll) *poll {
 	return a.evaluate(ctx, earlier.Node, earlier.began, nil)
 }
 
 // evaluate compares a node with its desired state, and shares the result with the scheduler. If reading the node has
 // failed (readErr), the result says that its state is unknown. began is when that read began.
-func (a *assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Time, readErr error) poll {
-	p := poll{Poll: steps.Poll{Node: node}, began: began}
+func (a *assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Time, readErr error) *poll {
+	p := &poll{Poll: steps.Poll{Node: node}, began: began}
 
 	var err error
 
@@ -99,7 +99,7 @@ func (a *assessor) evaluate(ctx context.Context, node nodeops.Node, began time.T
 	}
 
 	if !a.machine.Status.NodeRef.IsDefined() {
-		p.result.ServiceError = inspectUnjoined(ctx, a.scope, *a.storedOperation, p.Poll)
+		p.result.ServiceError = inspectUnjoined(ctx, a.scope, a.storedOperation, &p.Poll)
 	}
 
 	p.Assessment = p.result.Assessment
@@ -133,7 +133,7 @@ func (a *assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, e
 
 // keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing
 // without a current assessment. It also stores that poll, so that the next reconcile need not read the node again.
-func (a *assessor) keepFinalPoll(ctx context.Context, final poll) poll {
+func (a *assessor) keepFinalPoll(ctx context.Context, final *poll) *poll {
 	expired := a.scope.Clock.Since(final.began) >= finalPollLifetime
 	if expired || final.Unreachable != "" || !a.machine.DeletionTimestamp.IsZero() {
 		return final
@@ -341,7 +341,7 @@ func findAddresses(ctx context.Context, s *scope.Scope, machine *clusterv1.Machi
 
 // inspectUnjoined handles a Machine without a Node. It remembers the name under which the kubelet registers. If the
 // node responds but is not ready, it returns the error of a failing Talos service, and otherwise "".
-func inspectUnjoined(ctx context.Context, s *scope.Scope, stored storedOperation, polled steps.Poll) string {
+func inspectUnjoined(ctx context.Context, s *scope.Scope, stored *storedOperation, polled *steps.Poll) string {
 	name := stored.machine.Name
 	known := s.Memory.UnjoinedNode(name)
 	known.Name = cmp.Or(polled.Node.NodeName, known.Name, stored.lease.Entries[name].Node)

@@ -20,7 +20,7 @@ import (
 
 // readCanary returns the current run of the canary pod and its progress. It reports any error in progress.Obstacle.
 func readCanary(
-	ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
+	ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation, controlPlanes map[string]talos.Node,
 ) (run workload.CanaryRun, progress nodeops.Canary) {
 	if !machine.Status.NodeRef.IsDefined() {
 		return run, nodeops.Canary{Obstacle: "the Machine has no Node"}
@@ -49,7 +49,7 @@ func readCanary(
 
 // prepareCanary returns the settings and the client for a run of the canary pod. For the run before the change, it also
 // checks that the Node can run the pod, and before a Talos upgrade it chooses the class of the pod's test volume.
-func prepareCanary(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, node talos.Node) (run workload.CanaryRun, err error) {
+func prepareCanary(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation, node talos.Node) (run workload.CanaryRun, err error) {
 	record := &facts.State.Record
 	settings := facts.Settings.Canary
 	ownServer, _ := facts.Disruption.APIServers.Split(machine.Name)

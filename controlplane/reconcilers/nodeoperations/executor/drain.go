@@ -37,7 +37,7 @@ type drain struct {
 
 // readDrain reads the Node and its pods, and returns the drain's progress with an evictor to continue it. It reports a
 // failed read in DrainWaitsFor, like a pod that remains, so that the step keeps waiting.
-func readDrain(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) (d drain) {
+func readDrain(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation) (d drain) {
 	// If no other node can run Ichor's manager, the drain spares most pods, so that must be known first.
 	if problem := facts.Disruption.Readings[safety.FactManager].Problem; problem != "" {
 		return waitingFor(problem)
@@ -126,7 +126,7 @@ func (d drain) advance(ctx context.Context, live client.Client, clock clock.Pass
 }
 
 // restoreNode uncordons the Node, and ends Longhorn's replica eviction.
-func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Machine, node string, record nodeops.Record) error {
+func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Machine, node string, record *nodeops.Record) error {
 	deleting := !machine.DeletionTimestamp.IsZero()
 
 	if node == "" && !deleting {
@@ -152,7 +152,7 @@ func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Mac
 
 // uncordonLeftover uncordons a Node that Ichor has cordoned although no operation runs on it. That happens if a user
 // has removed the operation's record, or if a second manager cordoned the Node after the operation had ended.
-func uncordonLeftover(ctx context.Context, s *scope.Scope, stored storedOperation) error {
+func uncordonLeftover(ctx context.Context, s *scope.Scope, stored *storedOperation) error {
 	if !stored.machine.DeletionTimestamp.IsZero() || stored.state.History.DeferredCleanup != nil {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
@@ -33,12 +34,12 @@ var (
 
 func init() { ctrlmetrics.Registry.MustRegister(operationsCounter, stepDuration) }
 
-// announce reports the change from facts.State to next, which has just been stored, in the log, events and metrics.
-func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, next nodeops.State) {
+// announce reports the change from previous to next, which has just been stored, in the log, events and metrics.
+func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation, previous, next *nodeops.State) {
 	event := func(eventType, reason, message string) { s.Event(machine, eventType, reason, "Operate", message) }
-	announceWarnings(facts, next, func(reason, message string) { event(corev1.EventTypeWarning, reason, message) })
+	announceWarnings(facts.Health, previous, next, func(reason, message string) { event(corev1.EventTypeWarning, reason, message) })
 
-	before := facts.State.Record
+	before := &previous.Record
 
 	// A routine change interrupts nothing and has passed on another node. To keep a large rollout quiet, it gets no events
 	// unless it has to wait or fails.
@@ -47,7 +48,7 @@ func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, f
 	switch {
 	case next.Record.Step == before.Step, before.CleanupOnly, next.Record.CleanupOnly: // a deferred cleanup is no operation
 		return
-	case facts.State.Running():
+	case previous.Running():
 		stepDuration.WithLabelValues(string(before.Step)).Observe(s.Clock.Since(before.Since).Seconds())
 	case !routine:
 		event(corev1.EventTypeNormal, "OperationStarted", "Starting to "+next.Record.Work.Summary)
@@ -71,24 +72,24 @@ func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, f
 }
 
 // announceWarnings calls warn for each failure, investigation, skipped check and warning that is new in next.
-func announceWarnings(facts steps.Operation, next nodeops.State, warn func(reason, message string)) {
-	if next.Failed() && next.Failure.Message != facts.State.Failure.Message {
+func announceWarnings(checks health.Checks, previous, next *nodeops.State, warn func(reason, message string)) {
+	if next.Failed() && next.Failure.Message != previous.Failure.Message {
 		warn(controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
 	}
 
 	investigation := next.History.Trial.Investigation
-	if investigation.AwaitsComparison() && !facts.State.History.Trial.Investigation.AwaitsComparison() {
+	if investigation.AwaitsComparison() && !previous.History.Trial.Investigation.AwaitsComparison() {
 		warn("ChangeInDoubt", "Reverting the change on this node, to see whether it is the cause: "+investigation.Problem)
 	}
 
-	step := facts.State.Record.Step
+	step := previous.Record.Step
 
 	checksEnded := (step == nodeops.StepTry || step == nodeops.StepVerify) && next.Record.Step != step
-	if skipped := facts.Health.Skipped(); checksEnded && skipped != "" {
+	if skipped := checks.Skipped(); checksEnded && skipped != "" {
 		warn("ChecksSkipped", "Skipped some checks of the change: "+skipped)
 	}
 
-	if warning := next.History.Warnings(); !strings.Contains(facts.State.History.Warnings(), warning) {
+	if warning := next.History.Warnings(); !strings.Contains(previous.History.Warnings(), warning) {
 		warn("WorkloadsUnverified", "Continuing, although "+warning)
 	}
 }

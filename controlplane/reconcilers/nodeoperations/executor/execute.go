@@ -32,7 +32,7 @@ type actor struct {
 
 // execute performs a decision's action, in the background if that can take minutes. Without an action, it only stores
 // the decision's state.
-func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
+func (a *actor) execute(ctx context.Context, decision *steps.Decision) error {
 	switch decision.Action.(type) {
 	case nil:
 		return a.storeState(ctx, decision)
@@ -48,9 +48,9 @@ func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 			return err
 		}
 
-		a.observed.setPoll(a.assessor().reassess(ctx, a.observed.poll))
+		a.observed.setPoll(a.assessor().reassess(ctx, &a.observed.poll))
 
-		return a.execute(ctx, steps.Next(a.observed.facts))
+		return a.execute(ctx, new(steps.Next(a.observed.facts)))
 	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
@@ -61,7 +61,7 @@ func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 
 // storeState stores the state of a decision that has no action. If the Machine is then idle, it also updates the specs
 // after an in-place update, and removes a leftover cordon.
-func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
+func (a *actor) storeState(ctx context.Context, decision *steps.Decision) error {
 	wasRunning := a.observed.facts.State.Running()
 
 	// A change that would leave workloads without a Node is rejected unapplied. The CLI then needs the active config to
@@ -73,7 +73,7 @@ func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
 	}
 
 	// If the node's volume has been replaced with another, Longhorn must give up the disk that was on the old one.
-	if a.observed.facts.GivesUpVolumes(decision) {
+	if a.observed.facts.GivesUpVolumes(*decision) {
 		giveUp := func(live client.Client) error { return longhornapi.GiveUpChangedDisks(ctx, live, a.nodeName()) }
 		if err := a.inWorkloadCluster(ctx, giveUp); err != nil {
 			return err
@@ -85,14 +85,14 @@ func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
 	}
 
 	if wasRunning {
-		a.observed.setPoll(a.assessor().keepFinalPoll(ctx, a.observed.poll))
+		a.observed.setPoll(a.assessor().keepFinalPoll(ctx, &a.observed.poll))
 	}
 
-	return errors.Join(completeUpdate(ctx, a.scope, a.store.machine, a.observed.poll), uncordonLeftover(ctx, a.scope, a.store.storedOperation))
+	return errors.Join(completeUpdate(ctx, a.scope, a.store.machine, &a.observed.poll), uncordonLeftover(ctx, a.scope, a.store.storedOperation))
 }
 
 // inBackground runs the action as a task, which then owns the actor. The caller must not use it afterwards.
-func (a *actor) inBackground(ctx context.Context, decision steps.Decision) {
+func (a *actor) inBackground(ctx context.Context, decision *steps.Decision) {
 	key := client.ObjectKeyFromObject(a.store.machine)
 
 	a.tasks.Run(ctx, key, func(ctx context.Context) error { return a.act(ctx, decision) }, func(err error) {
@@ -107,7 +107,7 @@ func (a *actor) inBackground(ctx context.Context, decision steps.Decision) {
 }
 
 // act performs the decision's action, and stores the state that steps.After derives from the result.
-func (a *actor) act(ctx context.Context, decision steps.Decision) error {
+func (a *actor) act(ctx context.Context, decision *steps.Decision) error {
 	err := a.perform(ctx, decision)
 
 	// The task was canceled, or storing the state before the call failed. Either way, the state must not be written.
@@ -134,7 +134,7 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 		a.observed.facts.State = a.store.state
 	}
 
-	if saveErr := a.save(ctx, steps.After(a.observed.facts, decision, result)); saveErr != nil {
+	if saveErr := a.save(ctx, steps.After(a.observed.facts, *decision, result)); saveErr != nil {
 		return saveErr
 	}
 
@@ -148,8 +148,8 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 }
 
 // perform carries out the action. Before a config change, it first saves the active config, for a later take-back.
-func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
-	if a.observed.facts.MustKeepActiveConfig(decision) {
+func (a *actor) perform(ctx context.Context, decision *steps.Decision) error {
+	if a.observed.facts.MustKeepActiveConfig(*decision) {
 		if err := a.keepActiveConfig(ctx); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to store the node's active config before changing it; retrying")
 
@@ -164,12 +164,12 @@ func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
 // guard named once, which stores the decision's state first.
 //
 //nolint:gocyclo // One case for each action.
-func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err error) {
+func (a *actor) dispatch(ctx context.Context, decision *steps.Decision) (err error) {
 	machine := a.store.machine
-	facts := a.observed.facts
-	record := facts.State.Record
+	facts := &a.observed.facts
+	record := &facts.State.Record
 	nodes := a.scope.Talos
-	once := a.store.onceGuard(*a.observed, decision.State)
+	once := a.store.onceGuard(a.observed, &decision.State)
 
 	switch action := decision.Action.(type) {
 	case steps.Pull:
@@ -230,7 +230,7 @@ func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err erro
 func (a *actor) nodeName() string { return a.scope.NodeName(a.store.machine) }
 
 func (a *actor) assessor() *assessor {
-	return newAssessor(a.scope, a.inputs, &a.store.storedOperation, &a.observed.facts)
+	return newAssessor(a.scope, a.inputs, a.store.storedOperation, &a.observed.facts)
 }
 
 // save writes the next state to the Machine, and updates the observed facts to what is stored.
@@ -282,7 +282,7 @@ func (a *actor) confirm(ctx context.Context) error {
 
 	if a.observed.facts.State.Record.Work.Light() {
 		polled.Node.Persistent = polled.Node.Active
-		a.observed.setPoll(polled)
+		a.observed.setPoll(&polled)
 	} else {
 		a.scope.WakeExecutor(a.store.machine.Name, scope.BatchDelay)
 	}

@@ -65,7 +65,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		s.Talos = nodes
 	}
 
-	observer := observer{scope: s, inputs: e.inputs, baselines: &e.baselines, stored: &stored, hasTask: cancelTask != nil}
+	observer := observer{scope: s, inputs: e.inputs, baselines: &e.baselines, stored: stored, hasTask: cancelTask != nil}
 
 	seen, err := observer.observe(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{}, err
 	}
 
-	result := ctrl.Result{RequeueAfter: nextPoll(s.Manager, seen.facts, seen.poll.result.Ready)}
+	result := ctrl.Result{RequeueAfter: nextPoll(s.Manager, &seen.facts, seen.poll.result.Ready)}
 
 	switch {
 	case annotations.HasPaused(stored.machine):
@@ -85,7 +85,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	case cancelTask == nil: // no background task is running
 		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: &stateStore{stored, s}, observed: seen}
 
-		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, decision)))
+		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, &decision)))
 	case seen.facts.Interrupts(decision): // a task is running, but is no longer wanted
 		cancelTask()
 	}
@@ -95,15 +95,15 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 
 // read returns the scope of a Machine's Cluster, and the Machine's stored operation, which it reads live unless the
 // cache is safe to use. The scope is nil if node operations do not apply to the Machine.
-func (e *Executor) read(ctx context.Context, key client.ObjectKey) (*scope.Scope, storedOperation, error) {
+func (e *Executor) read(ctx context.Context, key client.ObjectKey) (*scope.Scope, *storedOperation, error) {
 	machine := &clusterv1.Machine{}
 	if err := e.manager.Client.Get(ctx, key, machine); err != nil || !nodeops.Covers(machine) {
-		return nil, storedOperation{}, err
+		return nil, nil, err
 	}
 
 	s, err := e.manager.ScopeOf(ctx, e.manager.Client, client.ObjectKey{Namespace: key.Namespace, Name: machine.Spec.ClusterName})
 	if err != nil || s == nil || s.Deleting() {
-		return nil, storedOperation{}, err
+		return nil, nil, err
 	}
 
 	stored, err := readOperation(ctx, s.Client, s.Cluster, machine)
@@ -113,7 +113,7 @@ func (e *Executor) read(ctx context.Context, key client.ObjectKey) (*scope.Scope
 
 	live := &clusterv1.Machine{}
 	if err := s.APIReader.Get(ctx, key, live); err != nil {
-		return nil, storedOperation{}, err
+		return nil, nil, err
 	}
 
 	stored, err = readOperation(ctx, s.APIReader, s.Cluster, live)
@@ -132,10 +132,10 @@ type storedOperation struct {
 }
 
 // readOperation reads the Cluster's lease, and combines it with the operation state in the Machine's annotations.
-func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (storedOperation, error) {
+func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (*storedOperation, error) {
 	lease, err := disruption.Read(ctx, reader, cluster)
 	if err != nil {
-		return storedOperation{}, err
+		return nil, err
 	}
 
 	granted := lease.Entries[machine.Name].Operation
@@ -145,12 +145,12 @@ func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1
 
 	state, err := nodeops.StateOf(machine)
 
-	return storedOperation{machine: machine, state: state, lease: lease, grantedID: granted}, err
+	return &storedOperation{machine: machine, state: state, lease: lease, grantedID: granted}, err
 }
 
 // mayBeCached reports whether it is safe to act on a Machine and a lease from the cache. For a running operation, a
 // stale copy could drain a node, repeat a run of the canary pod, or cancel the operation for lack of a lease entry.
-func (o storedOperation) mayBeCached() bool {
+func (o *storedOperation) mayBeCached() bool {
 	record := &o.state.Record
 	runsCanary := (&steps.Operation{State: o.state}).Reads().Has(steps.ReadsCanary)
 	lightAndGranted := record.Work.Light() && o.grantedID == record.ID && !runsCanary
@@ -159,7 +159,7 @@ func (o storedOperation) mayBeCached() bool {
 }
 
 // hasLightWork reports whether the operation that runs, or else the granted one, interrupts nothing on the node.
-func (o storedOperation) hasLightWork(memory *scope.Memory) bool {
+func (o *storedOperation) hasLightWork(memory *scope.Memory) bool {
 	if o.state.Running() {
 		return o.state.Record.Work.Light()
 	}
@@ -169,7 +169,7 @@ func (o storedOperation) hasLightWork(memory *scope.Memory) bool {
 
 // nextPoll returns when to poll the node again. During a step, that is a quarter of the time that the step has taken so
 // far, within limits. An idle node is polled sooner if it is not ready or has something left to finish.
-func nextPoll(manager *scope.Manager, facts steps.Operation, nodeReady bool) time.Duration {
+func nextPoll(manager *scope.Manager, facts *steps.Operation, nodeReady bool) time.Duration {
 	record := &facts.State.Record
 	longest := manager.PollInterval
 

@@ -36,24 +36,24 @@ import (
 
 // The parts of the executor for a Fixture.
 
-func storedOf(f *scopetest.Fixture) storedOperation {
-	return storedOperation{machine: f.Machine, state: f.Facts.State, lease: f.Lease, grantedID: f.Facts.GrantedID}
+func storedOf(f *scopetest.Fixture) *storedOperation {
+	return &storedOperation{machine: f.Machine, state: f.Facts.State, lease: f.Lease, grantedID: f.Facts.GrantedID}
 }
 
-func pollOf(f *scopetest.Fixture) poll {
-	return poll{Poll: f.Facts.Poll, config: f.Config, result: f.Result}
+func pollOf(f *scopetest.Fixture) *poll {
+	return &poll{Poll: f.Facts.Poll, config: f.Config, result: f.Result}
 }
 
 func observationOf(f *scopetest.Fixture) *observation {
-	return &observation{facts: f.Facts, poll: pollOf(f), safety: f.Safety}
+	return &observation{facts: f.Facts, poll: *pollOf(f), safety: f.Safety}
 }
 
 func observerOf(f *scopetest.Fixture) *observer {
-	return &observer{scope: f.Scope, inputs: inputs.NewReader(f.Client, f.Client, f.Client), baselines: &probes.Baselines{}, stored: new(storedOf(f))}
+	return &observer{scope: f.Scope, inputs: inputs.NewReader(f.Client, f.Client, f.Client), baselines: &probes.Baselines{}, stored: storedOf(f)}
 }
 
 func assessorOf(f *scopetest.Fixture) *assessor {
-	return newAssessor(f.Scope, observerOf(f).inputs, new(storedOf(f)), &f.Facts)
+	return newAssessor(f.Scope, observerOf(f).inputs, storedOf(f), &f.Facts)
 }
 
 // disruptionFacts returns the Fixture's facts with the input of the safety check, without a remote read.
@@ -112,7 +112,7 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	}), func(f *scopetest.Fixture) (annotation string) {
 		next := f.Facts.State
 		f.Facts.State.History.Trial.TakenBack = metav1.HasAnnotation(f.Machine.ObjectMeta, "taken-back-before") // in the stored state
-		scopetest.Must(annotateConfig(f.Machine.Annotations, f.TCP, pollOf(f), f.Facts.State, next))
+		scopetest.Must(annotateConfig(f.Machine.Annotations, f.TCP, pollOf(f), &f.Facts.State, &next))
 
 		return f.Machine.Annotations[bootstrapv1.RunningInputsAnnotation]
 	})
@@ -137,7 +137,7 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 		"other work":       {Given: scopetest.All(scopetest.InSync, scopetest.At(nodeops.StepTry, scopetest.LightWork)), Want: scopetest.Unchanged},
 		"ends":             {Given: scopetest.InSync, Want: ""}, // the annotation is removed
 	}.Check(t, scopetest.Annotated(controlplanev1.KubernetesHopAnnotation), func(f *scopetest.Fixture) (annotation string) {
-		annotateNextVersion(f.Scope, f.Machine, pollOf(f), f.Facts.State)
+		annotateNextVersion(f.Scope, f.Machine, pollOf(f), &f.Facts.State)
 
 		return f.Machine.Annotations[controlplanev1.KubernetesHopAnnotation]
 	})
@@ -267,7 +267,7 @@ func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 			},
 		})
 
-		if restoreNode(t.Context(), live, f.Machine, f.NodeName(f.Machine), f.Facts.State.Record) != nil {
+		if restoreNode(t.Context(), live, f.Machine, f.NodeName(f.Machine), &f.Facts.State.Record) != nil {
 			return "fails"
 		}
 
@@ -284,8 +284,8 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 		"leaves Apply":    {Given: scopetest.At(nodeops.StepApply, scopetest.ServiceRestart), Want: false},
 		"nothing skipped": {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), func(f *scopetest.Fixture) { f.Facts.Health = nil }), Want: false},
 	}.Check(t, func(f *scopetest.Fixture) { f.Facts.Health = health.Checks{health.Skips("no route")} }, func(f *scopetest.Fixture) (announcedOnce bool) {
-		announce(t.Context(), f.Scope, f.Machine, f.Facts, f.Facts.State) // the step stays, and then it ends
-		announce(t.Context(), f.Scope, f.Machine, f.Facts, f.Facts.State.At(nodeops.StepRestore, scopetest.Now))
+		announce(t.Context(), f.Scope, f.Machine, &f.Facts, &f.Facts.State, &f.Facts.State) // the step stays, and then it ends
+		announce(t.Context(), f.Scope, f.Machine, &f.Facts, &f.Facts.State, new(f.Facts.State.At(nodeops.StepRestore, scopetest.Now)))
 
 		return len(f.Recorder.(*events.FakeRecorder).Events) == 1
 	})
@@ -374,7 +374,7 @@ func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *test
 		"unreachable":    {Given: scopetest.All(wasReady, notReady, scopetest.Unreachable), Want: false},
 	}.Check(t, scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), func(f *scopetest.Fixture) { f.Facts.Proven = true }), func(f *scopetest.Fixture) (inspected bool) {
 		dialed := scopetest.ConnectToRefusingNodes(t, f, f.Machine)
-		readHealth(t.Context(), f.Scope, &probes.Baselines{}, f.Machine, f.Facts, nil)
+		readHealth(t.Context(), f.Scope, &probes.Baselines{}, f.Machine, &f.Facts, nil)
 
 		return len(dialed()) > 0
 	})
@@ -392,7 +392,7 @@ func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool {
 		scopetest.ConnectToRefusingNodes(t, f, f.Machine)
 
-		return holdsVIP(t.Context(), f.Talos, f.Machine.Name, f.Facts)
+		return holdsVIP(t.Context(), f.Talos, f.Machine.Name, &f.Facts)
 	})
 }
 
@@ -444,7 +444,7 @@ func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.
 		f.ClusterCache = scopetest.WorkloadAPI{Status: http.StatusOK}
 		f.Memory.RememberUnjoined("w1", scope.UnjoinedNode{Name: "w1"}) // its name, for the case without a Node reference
 	}, func(f *scopetest.Fixture) (drains string) {
-		switch d := readDrain(t.Context(), f.Scope, f.Machine, f.Facts); {
+		switch d := readDrain(t.Context(), f.Scope, f.Machine, &f.Facts); {
 		case d.evictor == nil && d.DrainWaitsFor != "":
 			return "fails"
 		case d.evictor == nil:

@@ -25,7 +25,7 @@ import (
 
 // readHealth checks the node's services, its etcd member, its static pods and its Node, and runs the probes.
 func readHealth(
-	ctx context.Context, s *scope.Scope, baselines *probes.Baselines, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
+	ctx context.Context, s *scope.Scope, baselines *probes.Baselines, machine *clusterv1.Machine, facts *steps.Operation, controlPlanes map[string]talos.Node,
 ) health.Checks {
 	record := &facts.State.Record
 	// For light work on a worker, the readiness from the poll suffices. The services only explain a loss of it.
@@ -126,7 +126,7 @@ func readKubernetes(ctx context.Context, s *scope.Scope, node string, staticPods
 
 // holdsVIP reports whether the work would interrupt a virtual IP that the node holds and another node can take over. It
 // is true after an error, because a needless move of the address is harmless.
-func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) bool {
+func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts *steps.Operation) bool {
 	if !facts.Disruption.ControlPlane || !facts.State.Record.Work.InterruptsAPIServer() || facts.Unreachable != "" {
 		return false
 	}

@@ -17,7 +17,7 @@ import (
 
 // readHooks reads the Jobs of the reboot hooks. Before the first hook starts, it instead checks that the CronJobs from
 // which they are created are usable. It reports errors in the returned facts.
-func readHooks(ctx context.Context, s *scope.Scope, machine string, record nodeops.Record, hooks controlplanev1.RebootHooks) steps.HookFacts {
+func readHooks(ctx context.Context, s *scope.Scope, machine string, record *nodeops.Record, hooks controlplanev1.RebootHooks) steps.HookFacts {
 	clientset, err := s.Clientset(ctx)
 
 	if !record.Hooks.InProgress() {
@@ -49,12 +49,12 @@ func readHooks(ctx context.Context, s *scope.Scope, machine string, record nodeo
 	return steps.HookFacts{Jobs: jobs}
 }
 
-func hookJob(clientset kubernetes.Interface, machine string, record nodeops.Record, hook nodeops.Hook) workload.HookJob {
+func hookJob(clientset kubernetes.Interface, machine string, record *nodeops.Record, hook nodeops.Hook) workload.HookJob {
 	return workload.HookJob{Client: clientset, Hook: hook, Template: record.Hooks.Template(hook), Name: record.JobName(machine, hook)}
 }
 
 // changeHookJob starts a hook's Job for StartHook. For StopHook, it stops the before-drain Job.
-func changeHookJob(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, record nodeops.Record, action steps.Action) error {
+func changeHookJob(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, record *nodeops.Record, action steps.Action) error {
 	clientset, err := s.Clientset(ctx)
 	if err != nil {
 		return err

@@ -63,7 +63,7 @@ func (m manifestContent) requireDownloaded(selects func(configchange.Manifest) b
 type manifestReader struct {
 	nodes   *talos.Nodes
 	machine string
-	polled  steps.Poll
+	polled  *steps.Poll
 }
 
 // read reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos
@@ -127,7 +127,7 @@ func changedManifests(state *nodeops.State) []string {
 
 // readManifestState returns the downloads and objects that the node now has for the manifests that are being changed.
 // The result is empty after an error, and unless a step of a config change or a pending sync needs it.
-func readManifestState(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) nodeops.ManifestState {
+func readManifestState(ctx context.Context, nodes *talos.Nodes, machine string, facts *steps.Operation) nodeops.ManifestState {
 	changing := slices.Contains([]nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepTry}, facts.State.Record.Step)
 	needed := changing || facts.PendingSync().Pending()
 
@@ -135,7 +135,7 @@ func readManifestState(ctx context.Context, nodes *talos.Nodes, machine string, 
 		return nodeops.ManifestState{}
 	}
 
-	content, err := manifestReader{nodes, machine, facts.Poll}.readChanged(ctx, &facts.State)
+	content, err := manifestReader{nodes, machine, &facts.Poll}.readChanged(ctx, &facts.State)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's manifests; if this change removes objects from them, you may have to delete those yourself")
 
@@ -171,7 +171,7 @@ type manifestSyncer struct {
 // syncManifests makes the cluster match the node's manifests. It returns the objects of an undone change that it has
 // reverted, even with an error.
 func syncManifests(
-	ctx context.Context, s *scope.Scope, machine string, facts steps.Operation, sync nodeops.ManifestSync,
+	ctx context.Context, s *scope.Scope, machine string, facts *steps.Operation, sync nodeops.ManifestSync,
 ) (reverted nodeops.RevertedObjects, _ error) {
 	if facts.Disruption.NeverServed {
 		return reverted, nil
@@ -189,7 +189,7 @@ func syncManifests(
 	}
 
 	allOfTalos, ownErr := s.Talos.Manifests(ctx, machine, configchange.OwnManifests())
-	extra, extraErr := manifestReader{s.Talos, machine, facts.Poll}.read(ctx, anyManifest)
+	extra, extraErr := manifestReader{s.Talos, machine, &facts.Poll}.read(ctx, anyManifest)
 
 	if err = cmp.Or(ownErr, extraErr); err != nil {
 		return reverted, err

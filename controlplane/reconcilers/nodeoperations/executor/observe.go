@@ -31,8 +31,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// observation is everything that one reconcile has read. It is passed by pointer, because copies of it would double
-// the stack of every concurrent reconcile.
+// observation is everything that one reconcile has read. It and its parts are passed by pointer, also to functions that
+// only read them, because copies would double the stack of every concurrent reconcile.
 type observation struct {
 	// facts is the plain data from which steps.Next decides.
 	facts steps.Operation
@@ -47,8 +47,8 @@ type observation struct {
 	lastKnownNode string
 }
 
-func (seen *observation) setPoll(polled poll) {
-	seen.poll = polled
+func (seen *observation) setPoll(polled *poll) {
+	seen.poll = *polled
 	seen.facts.Poll = polled.Poll
 }
 
@@ -128,8 +128,8 @@ func (o *observer) addOperation(ctx context.Context, seen *observation) error {
 	facts := &seen.facts
 
 	if !facts.State.Running() {
-		facts.StartFacts = readStartFacts(ctx, o.scope, machine, *facts)
-		facts.Outages = newWorkloadReader(o.scope, machine, *facts).outages(ctx, facts.AwaitedWorkloads())
+		facts.StartFacts = readStartFacts(ctx, o.scope, machine, facts)
+		facts.Outages = newWorkloadReader(o.scope, machine, facts).outages(ctx, facts.AwaitedWorkloads())
 
 		return nil
 	}
@@ -137,11 +137,11 @@ func (o *observer) addOperation(ctx context.Context, seen *observation) error {
 	reads := facts.Reads()
 
 	if reads.Has(steps.ReadsHooks) {
-		facts.HookFacts = readHooks(ctx, o.scope, machine.Name, facts.State.Record, facts.Settings.Hooks)
+		facts.HookFacts = readHooks(ctx, o.scope, machine.Name, &facts.State.Record, facts.Settings.Hooks)
 	}
 
 	// Reading the workloads can take long, so it comes before etcd and Longhorn, whose readings must be recent.
-	facts.WorkloadFacts = readWorkloads(ctx, o.scope, machine, *facts)
+	facts.WorkloadFacts = readWorkloads(ctx, o.scope, machine, facts)
 
 	if facts.NeedsOnlyPoll(facts.State.Record.Work) {
 		o.addStep(ctx, seen, reads&(steps.ReadsHealth|steps.ReadsCanary)) // no safety rule applies
@@ -195,7 +195,7 @@ func (o *observer) addNode(ctx context.Context, seen *observation) {
 	facts.NoRoute = o.scope.RunsOutside && facts.Unreachable != "" && hasNoRoute(machine)
 	facts.Proven = o.scope.Verified[signature]
 	facts.ProvenInPool = o.scope.Proofs[nodeops.ProofOf(facts.Disruption.ControlPlane, &facts.Settings, signature)]
-	facts.Manifests = readManifestState(ctx, o.scope.Talos, machine.Name, *facts)
+	facts.Manifests = readManifestState(ctx, o.scope.Talos, machine.Name, facts)
 }
 
 // addStep adds the facts about the drain, canary pod, installer, health and virtual IP, as far as reads asks for them.
@@ -209,7 +209,7 @@ func (o *observer) addStep(ctx context.Context, seen *observation, reads steps.R
 	facts := &seen.facts
 
 	if reads.Has(steps.ReadsCanary) && facts.Settings.Canary.Image != "" {
-		seen.canary, facts.Canary = readCanary(ctx, o.scope, machine, *facts, seen.safety.ControlPlanes)
+		seen.canary, facts.Canary = readCanary(ctx, o.scope, machine, facts, seen.safety.ControlPlanes)
 	}
 
 	if reads.Has(steps.ReadsInstaller) {
@@ -217,18 +217,18 @@ func (o *observer) addStep(ctx context.Context, seen *observation, reads steps.R
 	}
 
 	if reads.Has(steps.ReadsHealth) {
-		facts.Health = readHealth(ctx, o.scope, o.baselines, machine, *facts, seen.safety.ControlPlanes)
+		facts.Health = readHealth(ctx, o.scope, o.baselines, machine, facts, seen.safety.ControlPlanes)
 	}
 
 	if reads.Has(steps.ReadsVIP) {
-		facts.HoldsVIP = holdsVIP(ctx, o.scope.Talos, machine.Name, *facts)
+		facts.HoldsVIP = holdsVIP(ctx, o.scope.Talos, machine.Name, facts)
 	}
 }
 
 // addDrain adds the drain's progress if reads asks for it. A cluster that never had an API server has no pods.
 func (o *observer) addDrain(ctx context.Context, seen *observation, reads steps.Reads) {
 	if reads.Has(steps.ReadsDrain) && !seen.facts.Disruption.NeverServed {
-		seen.drain = readDrain(ctx, o.scope, o.stored.machine, seen.facts)
+		seen.drain = readDrain(ctx, o.scope, o.stored.machine, &seen.facts)
 		seen.facts.DrainFacts = seen.drain.DrainFacts
 	}
 }

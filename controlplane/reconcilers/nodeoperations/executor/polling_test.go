@@ -37,7 +37,7 @@ func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testin
 		"old step":       {Given: scopetest.All(scopetest.At(nodeops.StepDrain, scopetest.ServiceRestart), anHourOld), Want: r.PollInterval},
 		"trying":         {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), anHourOld), Want: quarterOfSettleTime},
 		"healthy so far": {Given: scopetest.All(scopetest.At(nodeops.StepVerify, scopetest.ServiceRestart), anHourOld, func(f *scopetest.Fixture) { f.Facts.State.Record.Healthy.Since = scopetest.Now }), Want: quarterOfSettleTime},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration { return nextPoll(f.Manager, f.Facts, f.Result.Ready) })
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration { return nextPoll(f.Manager, &f.Facts, f.Result.Ready) })
 }
 
 // Light work is a live change that interrupts nothing. Work is granted once the disruption lease has an entry for it.
@@ -97,7 +97,7 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	}, func(f *scopetest.Fixture) (reused bool) {
 		scopetest.ConnectToRefusingNodes(t, f)
 
-		assessorOf(f).keepFinalPoll(t.Context(), poll{Poll: f.Facts.Poll, began: polled})
+		assessorOf(f).keepFinalPoll(t.Context(), &poll{Poll: f.Facts.Poll, began: polled})
 		_, newPollErr := assessorOf(f).readNode(t.Context(), f.Facts.Now) // No node responds, so a new poll fails.
 
 		return newPollErr == nil
@@ -152,6 +152,6 @@ func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	scopetest.Must(f.Client.Create(t.Context(), f.Machine))
 
 	a := &actor{scope: f.Scope, store: storeOf(f), observed: observationOf(f)}
-	g.Expect(a.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
-	g.Expect(a.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
+	g.Expect(a.act(t.Context(), &steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
+	g.Expect(a.act(t.Context(), &steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
 }

@@ -31,7 +31,7 @@ import (
 
 // pull pulls the images of the work before the node is disrupted, and tests the time servers if the next boot needs
 // them. If afresh is true, it first removes the images of a failed attempt.
-func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, afresh bool) error {
+func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation, afresh bool) error {
 	work := &facts.State.Record.Work
 	beginsKubernetesUpgrade := work.Component == configchange.APIServer.String() && !facts.Proven
 
@@ -163,7 +163,7 @@ func otherUpgrades(ctx context.Context, s *scope.Scope, machine string) (map[str
 
 // install installs the new Talos image. It pulls the images again first, because Talos deletes unused ones after an
 // hour, and a drain can take longer.
-func install(ctx context.Context, s *scope.Scope, machine string, facts steps.Operation, once talos.Once) error {
+func install(ctx context.Context, s *scope.Scope, machine string, facts *steps.Operation, once talos.Once) error {
 	work := &facts.State.Record.Work
 
 	needs, err := neededImages(ctx, s, facts)
@@ -180,7 +180,7 @@ func install(ctx context.Context, s *scope.Scope, machine string, facts steps.Op
 
 // neededImages returns the images to pull for the work: those of Kubernetes components, the installer unless it has
 // already run, and for a Talos upgrade, those that the node needs to boot and rejoin the cluster.
-func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (needs machineconfig.BootNeeds, err error) {
+func neededImages(ctx context.Context, s *scope.Scope, facts *steps.Operation) (needs machineconfig.BootNeeds, err error) {
 	work := &facts.State.Record.Work
 
 	if work.Kind == nodeops.KindUpgrade {

@@ -27,7 +27,7 @@ import (
 
 // stateStore writes the state of the operation to the Machine. Its storedOperation is as last read or written.
 type stateStore struct {
-	storedOperation
+	*storedOperation
 
 	scope *scope.Scope
 }
@@ -49,14 +49,12 @@ func (s *stateStore) save(ctx context.Context, seen *observation, next nodeops.S
 // write stores next in the Machine's annotations, along with those that describe the node. It fails with a conflict if
 // the Machine has changed since it was read.
 func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.State) error {
-	facts := seen.facts
-	facts.State = s.state
-	next.Record.Timeout = facts.TimeoutOf(next)
+	next.Record.Timeout = seen.facts.TimeoutOf(next)
 
 	changed := s.machine.DeepCopy()
 	changed.Annotations = map[string]string{}
 	maps.Copy(changed.Annotations, s.machine.Annotations)
-	annotateNextVersion(s.scope, changed, seen.poll, next)
+	annotateNextVersion(s.scope, changed, &seen.poll, &next)
 
 	if seen.lastKnownNode != "" {
 		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = seen.lastKnownNode
@@ -64,8 +62,8 @@ func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.
 
 	err := errors.Join(
 		next.Store(changed.Annotations),
-		annotateConfig(changed.Annotations, s.scope.TCP, seen.poll, s.state, next),
-		annotateVolumes(changed.Annotations, seen.poll, s.state, next),
+		annotateConfig(changed.Annotations, s.scope.TCP, &seen.poll, &s.state, &next),
+		annotateVolumes(changed.Annotations, &seen.poll, &s.state, &next),
 	)
 	if err != nil || maps.Equal(changed.Annotations, s.machine.Annotations) {
 		return err
@@ -75,7 +73,7 @@ func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.
 		return err
 	}
 
-	announce(ctx, s.scope, s.machine, facts, next)
+	announce(ctx, s.scope, s.machine, &seen.facts, &s.state, &next)
 	s.machine = changed
 	s.state = next
 
@@ -84,9 +82,9 @@ func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.
 
 // onceGuard returns the guard for a Talos call that must not be repeated. The call is made only after the next state has
 // been stored on the Machine, and only while the safety check that allowed it is still recent.
-func (s *stateStore) onceGuard(seen observation, next nodeops.State) talos.Once {
+func (s *stateStore) onceGuard(seen *observation, next *nodeops.State) talos.Once {
 	return talos.Once{BootID: seen.facts.Node.BootID, Checked: seen.safetyCheckTime(), Claim: func(ctx context.Context) error {
-		return s.claim(ctx, &seen, next.At(next.Record.Step, s.scope.Clock.Now()))
+		return s.claim(ctx, seen, next.At(next.Record.Step, s.scope.Clock.Now()))
 	}}
 }
 
@@ -136,7 +134,7 @@ func (s *stateStore) refresh(ctx context.Context) bool {
 
 // annotateConfig records on an idle Machine which config its node runs, and from which input objects. Drift detection
 // and the status of patches and TalosStorages use that. The value "[]" means that the inputs are unknown.
-func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosControlPlane, polled poll, before, next nodeops.State) error {
+func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosControlPlane, polled *poll, before, next *nodeops.State) error {
 	switch trial := &next.History.Trial; {
 	case next.Running():
 		return nil
@@ -172,7 +170,7 @@ func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosCont
 
 // annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's
 // consent to overwrite disks once that has been used, because a device path may name another disk after the next boot.
-func annotateVolumes(annotations map[string]string, polled poll, before, next nodeops.State) error {
+func annotateVolumes(annotations map[string]string, polled *poll, before, next *nodeops.State) error {
 	if unreachable := polled.Node.Active == nil; unreachable || next.Running() {
 		return nil
 	}
@@ -201,7 +199,7 @@ func annotateVolumes(annotations map[string]string, polled poll, before, next no
 // annotateNextVersion records on a control-plane Machine which Kubernetes version of an upgrade path the node is
 // getting, and removes the annotation once the node runs that version. Until the last component is upgraded, nothing
 // else on the Machine shows that the upgrade has begun.
-func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled poll, next nodeops.State) {
+func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled *poll, next *nodeops.State) {
 	onPath := s.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(machine)
 	_, recorded := machine.Annotations[controlplanev1.KubernetesHopAnnotation]
 
@@ -215,7 +213,7 @@ func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled poll
 
 // completeUpdate ends the in-place update of a control-plane Machine: once its node runs the new config, it copies the
 // TalosControlPlane's spec to the TalosConfig, and its version to the Machine.
-func completeUpdate(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, polled poll) error {
+func completeUpdate(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, polled *poll) error {
 	if !polled.Assessment.InSync || !updatesInPlace(s, machine, polled.config) {
 		return nil
 	}

@@ -23,7 +23,7 @@ import (
 const workloadsTimeout = 30 * time.Second
 
 // readWorkloads lists the workloads that the step is about to affect, or after the change, those that are unavailable.
-func readWorkloads(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) steps.WorkloadFacts {
+func readWorkloads(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation) steps.WorkloadFacts {
 	reader := newWorkloadReader(s, machine, facts)
 
 	switch reads := facts.Reads(); {
@@ -46,13 +46,13 @@ func readWorkloads(ctx context.Context, s *scope.Scope, machine *clusterv1.Machi
 type workloadReader struct {
 	scope   *scope.Scope
 	machine *clusterv1.Machine
-	state   nodeops.State
-	polled  steps.Poll
+	state   *nodeops.State
+	polled  *steps.Poll
 	now     time.Time
 }
 
-func newWorkloadReader(s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) workloadReader {
-	return workloadReader{scope: s, machine: machine, state: facts.State, polled: facts.Poll, now: facts.Now}
+func newWorkloadReader(s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation) workloadReader {
+	return workloadReader{scope: s, machine: machine, state: &facts.State, polled: &facts.Poll, now: facts.Now}
 }
 
 // availability returns the adapter that checks the workloads of this node, including its static pods.
@@ -82,7 +82,7 @@ func (r workloadReader) affected(ctx context.Context) ([]nodeops.Workload, error
 		return nil, err
 	}
 
-	extra, err := manifestReader{r.scope.Talos, r.machine.Name, r.polled}.readChanged(ctx, &r.state)
+	extra, err := manifestReader{r.scope.Talos, r.machine.Name, r.polled}.readChanged(ctx, r.state)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (r workloadReader) stranded(ctx context.Context) ([]string, error) {
 }
 
 // readStartFacts reads the facts that are needed only to start a config change. They are empty at any other time.
-func readStartFacts(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) (start steps.StartFacts) {
+func readStartFacts(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts *steps.Operation) (start steps.StartFacts) {
 	if !facts.StartsChange() || !machine.Status.NodeRef.IsDefined() {
 		return start
 	}
