@@ -24,6 +24,7 @@ linters:
     - funlen
     - gocheckcompilerdirectives
     - gochecksumtype
+    - gocritic
     - gocyclo
     - govet
     - importas
@@ -265,6 +266,13 @@ linters:
       # A default clause would hide newly added variants.
       default-signifies-exhaustive: false
 
+    # Each copy of a large struct grows the stack of every concurrent reconcile, and with it the manager's peak memory.
+    gocritic:
+      disable-all: true
+      enabled-checks: [hugeParam]
+      settings:
+        hugeParam: {sizeThreshold: 4096}
+
     funlen:
       lines: 70
       statements: -1
@@ -417,7 +425,7 @@ linters:
         linters: [kubeapilinter]
         text: "^(optional|required)fields: field \\w+\\.(ObjectMeta|Spec) has a valid zero value"
       - path: _test\.go$
-        linters: [kubeapilinter, funlen, gocyclo, unparam]
+        linters: [kubeapilinter, funlen, gocritic, gocyclo, unparam]
       - path-except: ^internal/core/
         linters: [forbidigo]
         text: "pure:"

@@ -24,7 +24,7 @@ func main() {
 	if err := run(ctx, os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		stop()
-		os.Exit(1) //nolint:gocritic // The deferred call was made just above.
+		os.Exit(1)
 	}
 }
 

@@ -28,6 +28,8 @@ type Result struct {
 // After returns the state to store once the executor has performed d.Action. d.State is the state that Next proposed.
 // o.State is the one on the Machine now, which is already d.State for an action that must not be repeated. If the
 // result is Expired, the call was never made, and o.State must be the state from before d.State was stored.
+//
+//nolint:gocritic // It changes its own copy of o.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests

@@ -32,6 +32,8 @@ func RulesOf(step nodeops.Step) Rules {
 }
 
 // Next decides the next step for one Machine. A pending sync of manifests that is due goes before anything else.
+//
+//nolint:gocritic // It changes its own copy of o.
 func Next(o Operation) Decision {
 	previous := o.State.Record
 

@@ -189,6 +189,8 @@ func (o *Operation) Interrupts(d Decision) bool {
 }
 
 // TimeoutOf returns how long the step of a state may wait.
+//
+//nolint:gocritic // It changes its own copy of o.
 func (o Operation) TimeoutOf(s nodeops.State) time.Duration {
 	rules := RulesOf(s.Record.Step)
 	if rules.run == nil {

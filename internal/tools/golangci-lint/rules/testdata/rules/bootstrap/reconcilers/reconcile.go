@@ -30,3 +30,12 @@ func Reconcile(err error) (ctrl.Result, error) {
 	_ = errGone.Error() //nolint:staticcheck // want "nolintlint: .*should provide explanation"
 	return r, nil
 }
+
+// Facts is too large to be passed by value.
+type Facts struct{ Data [4096]byte }
+
+// Copies takes a large struct by value.
+func Copies(facts Facts) byte { return facts.Data[0] } // want "gocritic: hugeParam: facts is heavy"
+
+// Shares takes it by pointer.
+func Shares(facts *Facts) byte { return facts.Data[0] }
