@@ -25,7 +25,7 @@ func measureAdmit(_ context.Context, s sizes) ([]result, error) {
 }
 
 func outdatedCluster(workers int) schedule.Input {
-	cluster := schedule.Input{Cluster: nodeops.Cluster{Now: time.Now()}}
+	cluster := schedule.Input{Cluster: nodeops.Cluster{Now: time.Now()}, Checks: schedule.Checks{Safety: schedule.AssumeSafe}}
 
 	for i := range workers {
 		name := nodeops.Digest(planName(i)) // unsorted, as in a cache

@@ -26,9 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/storageguard"
-	"github.com/maesh-dev/ichor/internal/core/expiry"
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
@@ -90,26 +89,12 @@ func (r *Reconciler) plan(
 	p := &pass{client: r.Client, recorder: r.Recorder, clock: r.Clock, lease: lease}
 	reader := workload.Storage{Management: r.Client, Clients: r.ClusterCache, Cluster: seen.key}
 
-	var (
-		source       storage.Source
-		otherSystems storage.Systems
-		othersReadAt time.Time
-	)
-
 	decide := func(state *longhorn.State) []storage.DeletionDecision {
 		now := r.Clock.Now()
-
-		// Read the other storage systems after Longhorn, and again if that took so long that their state has expired.
-		if expiry.Age(othersReadAt, now) > expiry.Recent {
-			source = reader.Source(ctx)
-			othersReadAt = now
-			otherSystems = seen.enforced.Open(source, now)
-		}
-
 		p.state = state
-		p.checked = nodeops.Earliest(othersReadAt, now.Add(-state.Age()))
+		p.checked = now.Add(-state.Age())
 
-		cluster := state.Cluster().With(otherSystems, source)
+		cluster := seen.enforced.Cluster(checks.Inputs{Longhorn: state, Source: reader.Source(ctx), Now: now})
 		for i, identity := range identities {
 			deletions[i].Request.Node = identity.Find(cluster.Nodes)
 		}

@@ -158,7 +158,7 @@ func (r *rollout) upgrade(node string) {
 	request := storage.Request{Node: node, Policy: r.policy}
 	disruption := func() safety.Disruption {
 		facts := nodeopstest.Facts()
-		facts.Longhorn = r.state
+		nodeopstest.SetLonghorn(&facts, r.state)
 
 		return safety.Disruption{Facts: facts, Work: &nodeops.Work{Impact: nodeops.ImpactReboot}, Request: request}
 	}

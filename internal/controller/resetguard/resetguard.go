@@ -135,7 +135,7 @@ func (r *reset) waived() bool {
 	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
 	skipsLonghorn := storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
 
-	return discarded || unprotected || (skipsLonghorn && len(checks.Enforced(r.controlPlane).OfDeletions()) == 0)
+	return discarded || unprotected || (skipsLonghorn && len(checks.Enforced(r.controlPlane).OfDeletions().Configurable()) == 0)
 }
 
 // obstacle returns why erasing the node now would put a volume at risk, or "".
@@ -145,7 +145,7 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 		state = longhorn.NotInstalled()
 	}
 
-	cluster := state.Cluster().With(checks.Enforced(r.controlPlane).Open(source, time.Now()), source)
+	cluster := checks.Enforced(r.controlPlane).Cluster(checks.Inputs{Longhorn: state, Source: source, Now: time.Now()})
 	guards := cluster.Guards(policy)
 
 	switch {

@@ -39,8 +39,7 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	}
 
 	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
-	source := reader.Source(ctx)
-	state := reader.Cached(ctx, request.Policy.Namespace).Cluster().With(checks.Enforced(tcp).Open(source, time.Now()), source)
+	state := checks.Enforced(tcp).Cluster(checks.Inputs{Longhorn: reader.Cached(ctx, request.Policy.Namespace), Source: reader.Source(ctx), Now: time.Now()})
 
 	// Let a Machine without a known Node pass, so that it stays replaceable in an outage. Its hooks check again.
 	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {

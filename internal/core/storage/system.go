@@ -13,6 +13,9 @@ type System interface {
 	// HoldsData reports whether the system keeps data on the node. It is true if that is unknown.
 	HoldsData(node string) bool
 
+	// Guards reports whether the system has a say in deletions and resets under a policy.
+	Guards(Policy) bool
+
 	// Reboot checks that the node may go down for a while.
 	Reboot(Request) Verdict
 
@@ -32,6 +35,11 @@ type Systems []System
 // HoldsData implements System.
 func (s Systems) HoldsData(node string) bool {
 	return slices.ContainsFunc(s, func(system System) bool { return system.HoldsData(node) })
+}
+
+// Guards implements System.
+func (s Systems) Guards(policy Policy) bool {
+	return slices.ContainsFunc(s, func(system System) bool { return system.Guards(policy) })
 }
 
 // Reboot implements System.

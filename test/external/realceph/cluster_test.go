@@ -184,7 +184,7 @@ func (c *cluster) await(question func(storage.System, storage.Request) storage.V
 	c.t.Helper()
 	c.Eventually(func() string {
 		now := time.Now()
-		verdict := question(checks.All(controlplanev1.StorageChecks{}).Open(c.rook, now), storage.Request{Node: fmt.Sprint("node-", node)})
+		verdict := question(checks.All(controlplanev1.StorageChecks{}).Configurable().Open(checks.Inputs{Source: c.rook, Now: now}), storage.Request{Node: fmt.Sprint("node-", node)})
 
 		if current := fmt.Sprintf("%s: %s", verdict.Result, verdict.Message()); current != last {
 			c.t.Log(now.Format(time.TimeOnly), current)

@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -75,12 +76,20 @@ func Etcd(states ...Health) etcd.Cluster {
 
 // Facts returns those of a cluster without workers, storage or etcd members, in which each fact of safety.Rules was read at Now.
 func Facts() safety.Facts {
-	facts := safety.Facts{Readings: safety.Readings{}, Longhorn: longhorn.NotInstalled()}
+	facts := safety.Facts{Readings: safety.Readings{}}
+	SetLonghorn(&facts, longhorn.NotInstalled())
+
 	for _, rule := range safety.Rules {
 		facts.Readings[rule.Fact] = safety.Reading{State: safety.Read, Time: Now}
 	}
 
 	return facts
+}
+
+// SetLonghorn makes a state of Longhorn the only storage system of the facts.
+func SetLonghorn(facts *safety.Facts, state *longhorn.State) {
+	facts.Longhorn = state
+	facts.Storage = storage.Systems{state}
 }
 
 // Versions parses the versions of a node.
@@ -136,6 +145,7 @@ type Fleet struct{ schedule.Input }
 func NewFleet() *Fleet {
 	f := &Fleet{}
 	f.Now = Now
+	f.Checks.Safety = schedule.AssumeSafe
 
 	for _, name := range []string{"cp1", "cp2", "a1", "a2", "b1", "b2"} {
 		f.Machines = append(f.Machines, nodeops.Machine{Name: name, NodeName: name, ControlPlane: name[0] == 'c', Settings: nodeops.Settings{Pool: name[:1]}})

@@ -185,6 +185,7 @@ func (c *noisyCluster) schedule() {
 
 	c.verdict = rolloutwatch.Watch(input.Cluster, c.verdict.Symptoms)
 	input.Verdict = c.verdict
+	input.Checks.Safety = schedule.AssumeSafe
 
 	if blamed := byName[c.verdict.BlamedMachine]; blamed != nil {
 		blamed.State.Failure = c.verdict.Failure

@@ -84,7 +84,7 @@ func (o *observer) decide(ctx context.Context, seen *observation) (steps.Decisio
 	}
 
 	// Read Longhorn live. A live read of the workers lists all Nodes, which is costly, so only a reboot gets it.
-	seen.safety.Live = sets.New(safety.FactLonghorn)
+	seen.safety.Live = sets.New(safety.FactStorage)
 	if _, reboots := decision.Action.(steps.Reboot); reboots {
 		seen.safety.Live.Insert(safety.FactWorkers)
 	}

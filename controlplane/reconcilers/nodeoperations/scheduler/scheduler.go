@@ -234,7 +234,9 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 	v.GatesOpenAt = gatesOpenAt(s.TCP)
 	s.locateManager(ctx, v)
 
+	v.Checks.Safety = schedule.AssumeSafe
 	admissions := v.admit()
+	v.Checks.Safety = nil
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 
 	if starts || v.AwaitsOpenGates() {

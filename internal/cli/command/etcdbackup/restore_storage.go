@@ -65,7 +65,7 @@ func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Ma
 
 // checkOtherStorage checks storage other than Longhorn. Even advisory checks block, as a restore erases nodes at once.
 func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv1.Machine) error {
-	selected := append(checks.Enforced(r.etcd.ControlPlane).OfDeletions(), checks.Advisory(r.etcd.ControlPlane)...)
+	selected := append(checks.Enforced(r.etcd.ControlPlane).OfDeletions().Configurable(), checks.Advisory(r.etcd.ControlPlane)...)
 	if len(selected) == 0 || len(machines) == 0 {
 		return nil
 	}

@@ -48,9 +48,9 @@ type Options struct {
 	// Ignored names the storage checks to skip, and Disposable the StorageClasses whose local volumes may be lost.
 	Ignored, Disposable []string
 
-	// selected are the checks to run on a live cluster, and others their systems.
+	// selected are the checks to run, and source is the live cluster. It is nil for a dump.
 	selected checks.List
-	others   storage.Systems
+	source   storage.Source
 }
 
 // storageReport is the JSON output. Its lists are never null.
@@ -93,8 +93,14 @@ func (o *Options) complete() error {
 
 func (o *Options) selectChecks() error {
 	all := checks.All(controlplanev1.StorageChecks{DisposableStorageClasses: o.Disposable})
-	known := xslices.Map(all, func(c checks.Check) string { return c.Field })
-	o.selected = xslices.Filter(all, func(c checks.Check) bool { return !slices.Contains(o.Ignored, c.Field) })
+	known := xslices.Map(all.Configurable(), func(c checks.Check) string { return c.Field })
+
+	skipped := o.Ignored
+	if len(o.Files) > 0 { // a dump has only Longhorn's objects
+		skipped = known
+	}
+
+	o.selected = xslices.Filter(all, func(c checks.Check) bool { return !slices.Contains(skipped, c.Field) })
 
 	for _, name := range o.Ignored {
 		if !slices.Contains(known, name) {
@@ -146,7 +152,7 @@ func (o *Options) evaluate(state *longhorn.State) storage.Verdict {
 		}
 	}
 
-	systems := append(storage.Systems{state}, o.others...)
+	systems := o.selected.Open(checks.Inputs{Longhorn: state, Source: o.source, Now: time.Now()})
 	if o.Operation == "delete" {
 		return systems.Delete(o.Request)
 	}
@@ -177,7 +183,7 @@ func (o *Options) readCluster(ctx context.Context) (*longhorn.State, error) {
 
 	connection := longhornapi.Source{Reader: reader, Config: config}
 	state := connection.Read(ctx, o.Request.Policy.Namespace)
-	o.others = o.selected.Open(workload.NewStorageSource(ctx, func() (longhornapi.Source, error) { return connection, nil }), time.Now())
+	o.source = workload.NewStorageSource(ctx, func() (longhornapi.Source, error) { return connection, nil })
 
 	// Longhorn is also missing if the kubeconfig points to the management cluster, so check that the Node exists.
 	if reason, _ := state.Unavailable(); reason == storage.ReasonNotInstalled {

@@ -35,15 +35,15 @@ type reader struct {
 // readers has the reader of each fact. They run in this order: first those that can take long, and last etcd, whose
 // verdict must be the most recent.
 var readers = []reader{
-	{safety.FactLonghorn, (*Safety).readLonghorn},
-	{safety.FactOtherStorage, (*Safety).readOtherStorage},
+	{safety.FactStorage, (*Safety).readStorage},
 	{safety.FactManager, (*Safety).readManager},
 	{safety.FactWorkers, (*Safety).readWorkers},
 	{safety.FactControlPlane, (*Safety).readControlPlane},
 }
 
-// readLonghorn reads Longhorn's state into r.Longhorn, from a cache unless a live read is requested.
-func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Reading) error {
+// readStorage prepares the enforced storage checks. It reads Longhorn's state from a cache unless a live read is
+// requested. The other systems read the cluster live, on first use.
+func (r *Safety) readStorage(ctx context.Context, s *Scope, reading *safety.Reading) (err error) {
 	if s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff {
 		reading.State = safety.Off
 
@@ -52,7 +52,7 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 
 	policy, _ := r.policy(s, r.Machine) // DisruptionOf reports the error
 
-	if r.Live.Has(safety.FactLonghorn) {
+	if r.Live.Has(safety.FactStorage) {
 		r.Longhorn = s.storage().Fresh(ctx, policy.Namespace)
 	} else {
 		r.Longhorn = s.storage().Cached(ctx, policy.Namespace)
@@ -65,21 +65,12 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 	// too, because the steps that wait for Longhorn show its problem to the user.
 	if reason, _ := r.Longhorn.Unavailable(); reason == storage.ReasonUnreadable && !s.workloadResponds(ctx) {
 		r.Longhorn = longhorn.Incomplete(errUnreachable.Error())
-
-		return errUnreachable
+		err = errUnreachable
 	}
 
-	return nil
-}
+	r.Storage = checks.Enforced(s.TCP).Open(checks.Inputs{Longhorn: r.Longhorn, Source: s.storage().Source(ctx), Now: s.Clock.Now()})
 
-// readOtherStorage prepares the enforced checks of storage other than Longhorn. They read the cluster on first use.
-func (r *Safety) readOtherStorage(ctx context.Context, s *Scope, reading *safety.Reading) error {
-	r.OtherStorage = checks.Enforced(s.TCP).Open(s.storage().Source(ctx), reading.Time)
-	if len(r.OtherStorage) == 0 {
-		reading.State = safety.Off
-	}
-
-	return nil
+	return err
 }
 
 // readManager reads whether the cluster has only one Node. If the manager runs in the cluster, it also reads on which

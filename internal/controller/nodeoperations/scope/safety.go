@@ -58,7 +58,7 @@ func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error
 		r.Readings = safety.Readings{}
 	}
 
-	if slices.Contains(facts, safety.FactLonghorn) {
+	if slices.Contains(facts, safety.FactStorage) {
 		list := &bootstrapv1.TalosStorageList{}
 		if err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace)); err != nil {
 			return err
@@ -147,6 +147,7 @@ func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeop
 
 	if err != nil && d.Longhorn != nil { // without its storage policy, Longhorn cannot be checked
 		d.Longhorn = longhorn.Unreadable(err)
+		d.Storage = append(storage.Systems{d.Longhorn}, d.Storage...)
 	}
 
 	return d

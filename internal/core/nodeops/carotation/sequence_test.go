@@ -108,7 +108,7 @@ func (w *caWorld) trust() map[string]carotation.Trust {
 
 // pass starts the granted operations in try mode, and stores the next phase if it is due.
 func (w *caWorld) pass() {
-	c := schedule.Input{Cluster: nodeops.Cluster{Now: nodeopstest.Now}}
+	c := schedule.Input{Cluster: nodeops.Cluster{Now: nodeopstest.Now}, Checks: schedule.Checks{Safety: schedule.AssumeSafe}}
 	for _, n := range w.nodes {
 		c.Machines = append(c.Machines, w.machineOf(n))
 	}

@@ -3,7 +3,6 @@
 package safety
 
 import (
-	"cmp"
 	"slices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -92,12 +91,18 @@ func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
 				return blocker
 			}
 		case urgent && reading.Problem != "" && d.restoresAPI(): // the read failed, and this work may repair the API server that it needs
+		case reading.Problem != "":
+			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "%s", reading.Problem)
 		default:
-			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "%s", cmp.Or(reading.Problem, "Ichor has not read "+string(rule.Fact)))
+			return unread(rule.Fact)
 		}
 	}
 
 	return nodeops.Blocker{}
+}
+
+func unread(fact Fact) nodeops.Blocker {
+	return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "Ichor has not read %s", fact)
 }
 
 // restoresAPI reports whether the work is on a control-plane node whose API server is down, and so may bring it back.

@@ -18,8 +18,7 @@ const (
 	FactControlPlane Fact = "etcd and the API servers"
 	FactManager      Fact = "where Ichor's manager can run"
 	FactWorkers      Fact = "the availability of the workers"
-	FactLonghorn     Fact = "Longhorn"
-	FactOtherStorage Fact = "the storage systems other than Longhorn"
+	FactStorage      Fact = "the storage systems"
 )
 
 // Facts holds what was read. Each describes the whole cluster, so that one reading serves for many Machines.
@@ -37,11 +36,10 @@ type Facts struct {
 	// FactWorkers
 	Workers Workers
 
-	// FactLonghorn. It is nil if the fact is off, or no read was tried.
+	// FactStorage: the enforced storage checks. Longhorn is one of them, and is named because Ichor also moves its data.
+	// Both are nil if the fact is off, or no read was tried.
+	Storage  storage.Systems
 	Longhorn *longhorn.State
-
-	// FactOtherStorage: the enforced storage checks.
-	OtherStorage storage.Systems
 }
 
 // Rule is one thing that must be true from the grant of the lease until the node goes down.
@@ -71,11 +69,8 @@ var Rules = []Rule{
 	// Workers that are unavailable for any reason count against maxUnavailableWorkers.
 	{Fact: FactWorkers, applies: interruptsWorker, check: Disruption.checkBudget},
 
-	// Every Longhorn volume must survive if the node never returns.
-	{Fact: FactLonghorn, applies: reboots, check: Disruption.checkLonghorn, urgent: Disruption.checkLastReplicas},
-
-	// So must the data of each storage system that is registered in storage/checks.
-	{Fact: FactOtherStorage, applies: reboots, check: Disruption.checkOtherStorage, urgent: Disruption.checkOtherStorageServes},
+	// The data of each storage system that is registered in storage/checks must survive if the node never returns.
+	{Fact: FactStorage, applies: reboots, check: Disruption.checkStorage, urgent: Disruption.checkStorageServes},
 }
 
 func reboots(_ bool, work *nodeops.Work) bool { return work.Reboots() }

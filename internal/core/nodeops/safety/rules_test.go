@@ -52,11 +52,10 @@ func TestEachRuleBlocksTheRebootThatItMust(t *testing.T) {
 			d.Workers.AddLeased("", "w1", false)
 			d.Workers.Add("", "w2", true)
 		}},
-		"another system blocks, and Longhorn is off": {machine: "w1", given: func(d *safety.Disruption) {
-			d.Longhorn = nil
-			d.Readings[safety.FactLonghorn] = safety.Reading{State: safety.Off}
-			d.OtherStorage = storage.Systems{unreadableSystem{}}
+		"a system other than Longhorn blocks": {machine: "w1", given: func(d *safety.Disruption) {
+			d.Storage = append(d.Storage, unreadableSystem{})
 		}, reason: controlplanev1.StorageUnsafeReason},
+		"the storage checks are missing": {machine: "w1", given: func(d *safety.Disruption) { d.Storage = nil }, reason: controlplanev1.NodesUnavailableReason},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := rebootOf(test.machine)
@@ -115,7 +114,7 @@ func TestFailedReadLetsOnlyTheRepairOfANodeWithoutAnAPIServerPass(t *testing.T) 
 func TestVerdictIsAsOldAsItsOldestFactThatIsRead(t *testing.T) {
 	now := nodeopstest.Now
 	readings := safety.Readings{
-		safety.FactLonghorn:     {State: safety.Off, Time: now.Add(-time.Hour)},
+		safety.FactStorage:      {State: safety.Off, Time: now.Add(-time.Hour)},
 		safety.FactManager:      {State: safety.Read, Time: now.Add(-time.Minute)},
 		safety.FactControlPlane: {State: safety.Read, Time: now.Add(-time.Second)},
 		safety.FactWorkers:      {Problem: "unreachable"},

@@ -153,12 +153,12 @@ func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWit
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := safety.Disruption{Facts: nodeopstest.Facts(), ControlPlane: test.controlPlaneWithoutAPI, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
-			d.Longhorn = test.longhorn
+			nodeopstest.SetLonghorn(&d.Facts, test.longhorn)
 			d.APIServers = health.APIServers{{Responded: true, NotReady: "/readyz returned 500"}} // its own, on the control plane
 			d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
 
 			if test.purpose == urgent {
-				d.OtherStorage = storage.Systems{unreadableSystem{}}
+				d.Storage = append(d.Storage, unreadableSystem{})
 			}
 
 			check.EqualIn(t, name, test.blocker, d.Check().Reason)

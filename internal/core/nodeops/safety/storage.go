@@ -13,8 +13,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// checkLonghorn blocks a reboot that would endanger a volume, or disrupt too many storage nodes.
-func (d Disruption) checkLonghorn() nodeops.Blocker {
+// checkStorage blocks a reboot that would endanger a volume, or disrupt too many storage nodes.
+func (d Disruption) checkStorage() nodeops.Blocker {
+	if d.storageUnread() {
+		return unread(FactStorage)
+	}
+
 	limit := d.Request.Policy.MaxConcurrentDisruptions
 	checksLonghorn := d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
 
@@ -32,12 +36,10 @@ func (d Disruption) checkLonghorn() nodeops.Blocker {
 		}
 	}
 
-	return d.blockerOf(d.Longhorn.Reboot(d.Request))
+	return d.blockerOf(d.Storage.Reboot(d.Request))
 }
 
-func (d Disruption) checkOtherStorage() nodeops.Blocker {
-	return d.blockerOf(d.OtherStorage.Reboot(d.Request))
-}
+func (d Disruption) storageUnread() bool { return d.Longhorn == nil || len(d.Storage) == 0 }
 
 // blockerOf converts a storage system's verdict on a reboot. Until the node is drained, a verdict also passes if
 // evicting the node's replicas can still make the reboot safe (MayStart).
@@ -52,33 +54,24 @@ func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
 	}
 }
 
-// checkLastReplicas is the rule for urgent work: it blocks a reboot that would take a volume's last replica down. If
-// Longhorn cannot be read, it still lets a node whose API server is down reboot, because that may make it readable.
-func (d Disruption) checkLastReplicas() nodeops.Blocker {
-	if !d.Longhorn.Installed() && d.restoresAPI() { // Installed is also false if Longhorn is unreadable
-		return nodeops.Blocker{}
-	}
-
-	return blockerOfRepair(d.Longhorn.Repair(d.Request))
-}
-
-// checkOtherStorageServes blocks an urgent reboot that would interrupt a storage system other than Longhorn. If that
+// checkStorageServes is the rule for urgent work: it blocks a reboot that would interrupt a storage system. If one
 // cannot be read, a node whose API server is down may still reboot, because that may make it readable.
-func (d Disruption) checkOtherStorageServes() nodeops.Blocker {
-	verdict := d.OtherStorage.Repair(d.Request)
-	if verdict.Result == storage.ResultUnknown && d.restoresAPI() {
-		return nodeops.Blocker{}
+func (d Disruption) checkStorageServes() nodeops.Blocker {
+	if d.storageUnread() {
+		return unread(FactStorage)
 	}
 
-	return blockerOfRepair(verdict)
-}
+	for _, system := range d.Storage {
+		verdict := system.Repair(d.Request)
+		unreadable := verdict.Result == storage.ResultUnknown && !verdict.Has(storage.ReasonDataIncomplete)
+		excused := unreadable && d.restoresAPI()
 
-func blockerOfRepair(verdict storage.Verdict) nodeops.Blocker {
-	if verdict.OK() {
-		return nodeops.Blocker{}
+		if !verdict.OK() && !excused {
+			return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+		}
 	}
 
-	return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+	return nodeops.Blocker{}
 }
 
 // Evicts reports whether replicas are moved off the node before the reboot.

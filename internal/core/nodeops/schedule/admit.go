@@ -32,9 +32,12 @@ type Input struct {
 type Checks struct {
 	Schematics, Gates, Snapshot nodeops.Blocker
 
-	// Safety returns the verdict on disrupting a Machine while other nodes are disrupted.
+	// Safety returns the verdict on disrupting a Machine while other nodes are disrupted. Nil blocks all work.
 	Safety func(m *nodeops.Machine, disrupted []string) nodeops.Blocker
 }
+
+// AssumeSafe is a Checks.Safety that blocks nothing. It shows whether work is due before the facts are read.
+func AssumeSafe(*nodeops.Machine, []string) nodeops.Blocker { return nodeops.Blocker{} }
 
 // Admission is the decision for one Machine.
 type Admission struct {

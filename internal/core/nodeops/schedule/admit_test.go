@@ -229,3 +229,11 @@ func TestNodeThatIsDrainedLaterIsTaintedWhileItsRolloutProgresses(t *testing.T) 
 	check.EqualIn(t, "between operations", byNode{}, schedule.TaintChanges([]schedule.Admission{queued, later}, byNode{"a2": true}))
 	check.EqualIn(t, "a1 is postponed", byNode{"a2": false}, schedule.TaintChanges([]schedule.Admission{postponed, later}, byNode{"a2": true}))
 }
+
+func TestNothingIsGrantedWithoutASafetyCheck(t *testing.T) {
+	f := newFleet(workersNeed(reboot))
+	check.Equal(t, []string{"a1"}, f.granted())
+
+	f.Checks.Safety = nil
+	check.Equal(t, 0, len(f.granted()))
+}

@@ -370,10 +370,10 @@ func (c *Input) AwaitsOpenGates() bool {
 	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.ConfigChangedAt.After(c.GatesOpenAt) })
 }
 
-// safe applies safety.Rules. It blocks nothing until the caller has read their facts and set Checks.Safety.
+// safe applies safety.Rules. Without Checks.Safety, nothing is known to be safe.
 func (s *scheduler) safe(m queued) nodeops.Blocker {
 	if s.Checks.Safety == nil {
-		return nodeops.Blocker{}
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "Ichor has not checked the safety rules")
 	}
 
 	return s.Checks.Safety(m.Machine, s.disrupted)

@@ -47,9 +47,9 @@ func evictStep(o *Operation) Decision {
 
 	switch verdict := o.Disruption.Longhorn.Evacuation(o.Disruption.Request); {
 	case verdict.OK():
-		// The eviction may have taken hours, so check again that the storage systems other than Longhorn allow the reboot.
-		if others := o.Disruption.OtherStorage.Reboot(o.Disruption.Request); !others.OK() {
-			return o.wait("%s", others.Message())
+		// The eviction may have taken hours, so check again that every storage system allows the reboot.
+		if all := o.Disruption.Storage.Reboot(o.Disruption.Request); !all.OK() {
+			return o.wait("%s", all.Message())
 		}
 
 		return Decision{o.State.At(nodeops.StepDrain, o.Now), EvictReplicas{}}

@@ -58,7 +58,7 @@ func nodeNotReady(o *steps.Operation) {
 }
 func podXRemains(o *steps.Operation) { o.DrainWaitsFor = "waiting for pod x" }
 func longhornUnreadable(o *steps.Operation) {
-	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
+	nodeopstest.SetLonghorn(&o.Disruption.Facts, longhorn.Unreadable(errors.New("forbidden")))
 }
 func rebooted(o *steps.Operation)           { o.Node.BootID = "second" }
 func installUnconfirmed(o *steps.Operation) { o.State.Record.InstallUnconfirmed = true }

@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 // An idle Machine starts an upgrade only with an unused grant from the scheduler for exactly that work. If the node
@@ -148,7 +149,7 @@ func TestUncordonedNodeWaitsForStorageToHealUnlessThatHoldsADeletionForLong(t *t
 
 func TestOperationRecordsNoStorageBaselineWithoutLonghorn(t *testing.T) {
 	o := upgradeAt(nodeops.StepPrepare)
-	o.Disruption.Longhorn = longhorn.NotInstalled()
+	nodeopstest.SetLonghorn(&o.Disruption.Facts, longhorn.NotInstalled())
 
 	record := steps.Next(*o).State.Record
 	check.Equal(t, nodeops.StepDrain, record.Step)

@@ -169,7 +169,7 @@ func (o *Operation) Needs(reads Reads) (facts []safety.Fact) {
 	}
 
 	if reads.Has(ReadsStorage) {
-		facts = append(facts, safety.FactLonghorn, safety.FactOtherStorage)
+		facts = append(facts, safety.FactStorage)
 	}
 
 	if reads.Has(ReadsManager) {

@@ -13,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 // A cached state of Longhorn is enough to keep waiting. A decision to cordon, evict storage pods, install, reboot or
@@ -83,7 +84,7 @@ engines:
 		var objects longhorn.Objects
 
 		must(0, yaml.UnmarshalStrict(fmt.Appendf(nil, layout, percent), &objects))
-		o.Disruption.Longhorn = longhorn.NewState(&objects)
+		nodeopstest.SetLonghorn(&o.Disruption.Facts, longhorn.NewState(&objects))
 		o.Disruption.Request.Node = "w1"
 	}
 }
@@ -93,7 +94,9 @@ engines:
 // decision at step "from" after the given events, and expects the step "to".
 func TestOperationWaitsForLonghornPastItsDeadlineOnlyWhileARebuildAdvances(t *testing.T) {
 	halfCopied := all(hadLonghorn, replicaCopiedPercent(50), func(o *steps.Operation) { o.State = steps.Next(*o).State })
-	notStarted := all(hadLonghorn, func(o *steps.Operation) { o.Disruption.Longhorn = longhorn.NewState(&longhorn.Objects{}) })
+	notStarted := all(hadLonghorn, func(o *steps.Operation) {
+		nodeopstest.SetLonghorn(&o.Disruption.Facts, longhorn.NewState(&longhorn.Objects{}))
+	})
 	evictsReplicas := func(o *steps.Operation) {
 		o.Disruption.Request.Policy.Reboot.Strategy = bootstrapv1.StorageStrategyEvict
 	}

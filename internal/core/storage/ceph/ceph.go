@@ -68,6 +68,9 @@ func (s *System) HoldsData(node string) bool {
 	return err != nil || slices.ContainsFunc(clusters, func(c *cluster) bool { return len(c.on(node)) > 0 })
 }
 
+// Guards is always true.
+func (*System) Guards(storage.Policy) bool { return true }
+
 // Stored names the monitors and OSDs that have their data on the node, except OSDs that are given up.
 func (s *System) Stored(request storage.Request) (daemons []string, _ error) {
 	clusters, err := s.clusters()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package checks registers the storage systems that Ichor only reads, and applies spec.nodeOperations.storageChecks.
+// Package checks registers every storage system that protects a node, and applies spec.nodeOperations.storageChecks.
 //
 // It reads through a storage.Source. The controllers and the CLI may import it.
 package checks
@@ -18,9 +18,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
 	"github.com/maesh-dev/ichor/internal/core/storage/localvolume"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// System is a storage system that can describe its data.
+// System is a storage system that a field of storageChecks can relax. It describes its data, for the warning.
 type System interface {
 	storage.System
 
@@ -31,13 +32,33 @@ type System interface {
 	Stored(storage.Request) ([]string, error)
 }
 
+// Inputs are what the systems of one decision read.
+type Inputs struct {
+	// Longhorn comes from the caller, who knows whether a cached state will do. Nil makes its verdicts unknown.
+	Longhorn *longhorn.State
+
+	Source storage.Source
+	Now    time.Time
+}
+
+func (in Inputs) longhorn() *longhorn.State {
+	return cmp.Or(in.Longhorn, longhorn.Incomplete("Ichor has not read Longhorn"))
+}
+
 // Check is one registered system.
 type Check struct {
-	// Field is its field in storageChecks.
+	// Field is its field in storageChecks. It is empty for a system that follows the policy of a TalosStorage instead.
 	Field string
 	Mode  controlplanev1.StorageCheckMode
 
-	open func(storage.Source, time.Time) System
+	open func(Inputs) storage.System
+
+	// describe is set if Field is.
+	describe func(Inputs) System
+}
+
+func configurable(field string, mode controlplanev1.StorageCheckMode, open func(Inputs) System) Check {
+	return Check{Field: field, Mode: mode, open: func(in Inputs) storage.System { return open(in) }, describe: open}
 }
 
 // List is a selection of checks.
@@ -53,15 +74,20 @@ func All(settings controlplanev1.StorageChecks) List {
 	}
 
 	return List{
-		{"localVolumes", settings.LocalVolumes, func(s storage.Source, _ time.Time) System { return localvolume.New(s, settings) }},
-		{"ceph", settings.Ceph, func(s storage.Source, now time.Time) System { return ceph.New(s, now) }},
-		{pooledReboots, pooled, func(s storage.Source, _ time.Time) System {
-			return localvolume.Pooled{Volumes: localvolume.New(s, settings)}
-		}},
+		{open: func(in Inputs) storage.System { return in.longhorn() }},
+		configurable("localVolumes", settings.LocalVolumes, func(in Inputs) System { return localvolume.New(in.Source, settings) }),
+		configurable("ceph", settings.Ceph, func(in Inputs) System { return ceph.New(in.Source, in.Now) }),
+		configurable(pooledReboots, pooled, func(in Inputs) System { return localvolume.Pooled{Volumes: localvolume.New(in.Source, settings)} }),
 	}
 }
 
-// Enforced returns the checks that block disruptions, which are all that the user has not relaxed.
+// Configurable returns the checks that have a field in storageChecks.
+func (l List) Configurable() List {
+	return xslices.Filter(l, func(c Check) bool { return c.Field != "" })
+}
+
+// Enforced returns the checks that block disruptions, which are all that the user has not relaxed. With storageSafety
+// Off, that leaves those that a TalosStorage asks for.
 func Enforced(tcp *controlplanev1.TalosControlPlane) List {
 	return inMode(tcp, controlplanev1.StorageCheckEnforce)
 }
@@ -78,10 +104,6 @@ func Advisory(tcp *controlplanev1.TalosControlPlane) List {
 
 func inMode(tcp *controlplanev1.TalosControlPlane, mode controlplanev1.StorageCheckMode) List {
 	spec := &tcp.Spec.NodeOperations
-	if spec.StorageSafety == controlplanev1.StorageSafetyOff {
-		return nil
-	}
-
 	settings := spec.StorageChecks
 
 	// With a gate or a hook, the user decides when pooled volumes are rebuilt.
@@ -89,23 +111,42 @@ func inMode(tcp *controlplanev1.TalosControlPlane, mode controlplanev1.StorageCh
 		settings.PooledReboots = controlplanev1.AllowPooledReboots
 	}
 
-	return slices.DeleteFunc(All(settings), func(c Check) bool { return cmp.Or(c.Mode, controlplanev1.StorageCheckEnforce) != mode })
+	return xslices.Filter(All(settings), func(c Check) bool {
+		off := c.Field != "" && spec.StorageSafety == controlplanev1.StorageSafetyOff
+
+		return !off && cmp.Or(c.Mode, controlplanev1.StorageCheckEnforce) == mode
+	})
 }
 
 // Open returns the systems for one decision. They read the cluster when they are first asked.
-func (l List) Open(source storage.Source, now time.Time) storage.Systems {
-	return xslices.Map(l, func(c Check) storage.System { return c.open(source, now) })
+func (l List) Open(in Inputs) storage.Systems {
+	return xslices.Map(l, func(c Check) storage.System { return c.open(in) })
 }
 
-// AtStake describes the data of each system that the cluster uses, with the setting that protects it.
+// Cluster is Open for deletions and resets, which also need the cluster's Nodes.
+func (l List) Cluster(in Inputs) storage.Cluster {
+	cluster := in.longhorn().Cluster()
+
+	if suppliesNodes := len(cluster.Systems) > 0; !suppliesNodes && len(l.Configurable()) > 0 {
+		nodes, err := in.Source.Nodes()
+		cluster.Nodes = nodes
+		cluster.NodesKnown = err == nil
+	}
+
+	cluster.Systems = l.Open(in)
+
+	return cluster
+}
+
+// AtStake describes the data of each configurable system that the cluster uses, with the setting that protects it.
 func (l List) AtStake(source storage.Source, now time.Time) ([]string, error) {
 	var (
 		messages []string
 		errs     []error
 	)
 
-	for _, c := range l {
-		message, err := c.open(source, now).AtStake()
+	for _, c := range l.Configurable() {
+		message, err := c.describe(Inputs{Source: source, Now: now}).AtStake()
 		errs = append(errs, err)
 
 		if message != "" {
@@ -116,12 +157,12 @@ func (l List) AtStake(source storage.Source, now time.Time) ([]string, error) {
 	return messages, errors.Join(errs...)
 }
 
-// LostWith names what may be lost if the nodes of all requests are erased at once.
+// LostWith names what the configurable systems may lose if the nodes of all requests are erased at once.
 func (l List) LostWith(requests []storage.Request, source storage.Source, now time.Time) ([]string, error) {
 	var lost []string
 
-	for _, c := range l {
-		system := c.open(source, now)
+	for _, c := range l.Configurable() {
+		system := c.describe(Inputs{Source: source, Now: now})
 
 		for _, request := range requests {
 			stored, err := system.Stored(request)

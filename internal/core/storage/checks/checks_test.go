@@ -5,7 +5,6 @@ package checks_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -14,6 +13,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
@@ -39,7 +39,7 @@ func TestOnlyAWrittenValueRelaxesACheck(t *testing.T) {
 			g := NewWithT(t)
 
 			var enforced []string
-			for _, check := range checks.Enforced(controlPlaneWith(g, settings)) {
+			for _, check := range checks.Enforced(controlPlaneWith(g, settings)).Configurable() {
 				enforced = append(enforced, check.Field)
 			}
 
@@ -81,12 +81,31 @@ func TestPooledVolumesHoldRebootsUntilSomethingWaitsForThem(t *testing.T) {
 				source.Objects = append(source.Objects, storagetest.Node("b"))
 			}
 
-			systems := checks.Enforced(controlPlaneWith(g, test.settings)).Open(source, time.Time{})
+			systems := checks.Enforced(controlPlaneWith(g, test.settings)).Open(checks.Inputs{Longhorn: longhorn.NotInstalled(), Source: source})
 			verdict := systems.Reboot(storage.Request{Node: "a", AllowDowntime: test.allowDowntime})
 
 			g.Expect(verdict.Result).To(Equal(test.want))
 			g.Expect(verdict.NeedsUser()).To(Equal(test.want == storage.ResultBlocked))
 			g.Expect(systems.Repair(storage.Request{Node: "a"}).OK()).To(BeTrue())
+		})
+	}
+}
+
+// No field of the TalosControlPlane takes Longhorn off the list, and a caller that forgets to read it gets no permission.
+func TestLonghornThatWasNotReadPermitsNothing(t *testing.T) {
+	for _, settings := range []string{"", "storageChecks: {ceph: Ignore, localVolumes: Ignore, pooledReboots: Allow}", `storageSafety: "Off"`} {
+		t.Run(settings, func(t *testing.T) {
+			g := NewWithT(t)
+			enforced := checks.Enforced(controlPlaneWith(g, settings))
+			request := storage.Request{Node: "a", Policy: storage.PolicyOf(nil)}
+			inputs := checks.Inputs{Source: &storagetest.Source{}}
+
+			g.Expect(enforced.Open(inputs).Reboot(request).Result).To(Equal(storage.ResultUnknown))
+			g.Expect(enforced.Cluster(inputs).Guards(request.Policy).Erase(request).Result).To(Equal(storage.ResultUnknown))
+
+			inputs.Longhorn = longhorn.NotInstalled()
+			g.Expect(enforced.Open(inputs).Reboot(request).OK()).To(BeTrue())
+			g.Expect(enforced.Cluster(inputs).Guards(request.Policy).Erase(request).OK()).To(BeTrue())
 		})
 	}
 }

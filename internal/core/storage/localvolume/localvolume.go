@@ -49,6 +49,9 @@ func (s *System) HoldsData(node string) bool {
 	return err != nil || len(found.on(node)) > 0
 }
 
+// Guards is always true.
+func (*System) Guards(storage.Policy) bool { return true }
+
 // Reboot is always ok, because a local volume survives it. Pooled checks the replicas of pooling drivers.
 func (*System) Reboot(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
 

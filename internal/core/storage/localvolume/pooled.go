@@ -46,6 +46,9 @@ func (Pooled) Delete(request storage.Request) storage.Verdict { return storage.P
 // Erase is always ok.
 func (Pooled) Erase(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
 
+// Guards is false, because the check holds only reboots.
+func (Pooled) Guards(storage.Policy) bool { return false }
+
 // HoldsData is false, because no deletion waits for this check.
 func (Pooled) HoldsData(string) bool { return false }
 

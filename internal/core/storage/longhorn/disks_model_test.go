@@ -14,9 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
-	"github.com/maesh-dev/ichor/internal/core/storage/localvolume"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
@@ -307,7 +305,7 @@ func (s *server) moveHiddenReplicas(to *server) {
 
 // systems returns all storage, as a controller sees it.
 func (m *disks) systems() storage.Cluster {
-	return m.state().Cluster().With(storage.Systems{localvolume.New(&m.local, controlplanev1.StorageChecks{})}, &m.local)
+	return withLocalVolumes(m.state(), &m.local)
 }
 
 // rebuild reports whether the volume has all its replicas on other nodes than the evicted one.

@@ -157,7 +157,7 @@ func TestUrgentRevertKeepsAKnownLastReplicaAndIgnoresUnreadableStorageOnlyToRest
 				Work:    &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
 				Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
 			}
-			disruption.Longhorn = test.state
+			nodeopstest.SetLonghorn(&disruption.Facts, test.state)
 			disruption.APIServers = test.ownAPI
 			disruption.Etcd = nodeopstest.Etcd(nodeopstest.Down, nodeopstest.Up, nodeopstest.Up) // etcd can spare cp0
 

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -69,7 +70,12 @@ func (s *State) Cluster() storage.Cluster {
 		return storage.Cluster{}
 	}
 
-	return storage.Cluster{Longhorn: s, Nodes: s.Nodes(), NodesKnown: s.Installed(), Cached: s.cached}
+	return storage.Cluster{Systems: storage.Systems{s}, Nodes: s.Nodes(), NodesKnown: s.Installed(), Cached: s.cached}
+}
+
+// Guards implements storage.System. Longhorn has a say unless it is known to be absent, or the strategy is None.
+func (s *State) Guards(policy storage.Policy) bool {
+	return s.reason != storage.ReasonNotInstalled && policy.Delete.Strategy != bootstrapv1.StorageStrategyNone
 }
 
 // Installed reports whether Longhorn was found and read.

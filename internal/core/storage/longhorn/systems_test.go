@@ -9,10 +9,19 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
-	"github.com/maesh-dev/ichor/internal/core/storage/localvolume"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
+
+// withLocalVolumes returns the storage of a cluster that has Longhorn and local volumes.
+func withLocalVolumes(state *longhorn.State, source storage.Source) storage.Cluster {
+	tcp := &controlplanev1.TalosControlPlane{}
+	tcp.Spec.NodeOperations.StorageChecks.Ceph = controlplanev1.StorageCheckIgnore
+
+	return checks.Enforced(tcp).Cluster(checks.Inputs{Longhorn: state, Source: source})
+}
 
 // A deletion proceeds, or starts an eviction, only if every storage system agrees. Besides its Longhorn volumes, node a
 // always has the local volume pv-db, which blocks its deletion unless that loss is accepted. volumeOn adds the detached
@@ -40,7 +49,7 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 			volume, claim := storagetest.LocalVolume("db", "a")
 			source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.localVolumesErr}
 
-			both := c.state().Cluster().With(storage.Systems{localvolume.New(source, controlplanev1.StorageChecks{})}, source)
+			both := withLocalVolumes(c.state(), source)
 			decision := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
 			check.EqualIn(t, name, test.action, decision.Action)
 			check.Contains(t, decision.Message, test.message)

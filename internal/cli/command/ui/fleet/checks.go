@@ -54,9 +54,9 @@ func (l *Live) Checks(ctx context.Context, cluster *clusterv1.Cluster, tcp *cont
 
 	// The cache key includes d, so that verdicts from before a node failed are not reused.
 	return l.checks.of(prose.JoinNonEmpty(" without ", what, strings.Join(d, ", "))).get(ctx, func(ctx context.Context) ([]Checks, error) {
-		source := workload.ConnectStorage(ctx, l.client, key)
-		enforced := checks.Enforced(tcp).Open(source, time.Now())
-		advisory := checks.Advisory(tcp).Open(source, time.Now())
+		inputs := checks.Inputs{Source: workload.ConnectStorage(ctx, l.client, key), Now: time.Now()}
+		enforced := checks.Enforced(tcp).Configurable().Open(inputs)
+		advisory := checks.Advisory(tcp).Open(inputs)
 
 		return xslices.Map(requests, func(r storage.Request) Checks {
 			return Checks{
