@@ -14,6 +14,13 @@ const (
 	StoragePreTerminateHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/ichor-storage"
 )
 
+// DeletionGuardAnnotation, with any value, keeps Cluster API's controllers from deleting a Machine of a MachineSet. Ichor
+// removes it once the deletion may begin. It does not affect a deletion by anyone else.
+const DeletionGuardAnnotation = "controlplane.ichor.maesh.dev/deletion-guard"
+
+// MachineDeletionAllowedCondition is false while Ichor keeps Cluster API from deleting a Machine, and is otherwise absent.
+const MachineDeletionAllowedCondition = "DeletionAllowed"
+
 // The StorageEvacuated condition of a deleted Machine, and its reasons.
 const (
 	// MachineStorageEvacuatedCondition is true when no volume prevents the deletion.

@@ -71,6 +71,12 @@ rules:
   - patch
   - watch
 - apiGroups:
+  - bootstrap.ichor.maesh.dev
+  resources:
+  - talosconfigtemplates
+  verbs:
+  - get
+- apiGroups:
   - cluster.x-k8s.io
   resources:
   - clusters
@@ -107,6 +113,7 @@ rules:
 - apiGroups:
   - cluster.x-k8s.io
   resources:
+  - machinehealthchecks
   - machinepools
   verbs:
   - list

@@ -36,7 +36,7 @@ import (
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigs,verbs=list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosclusterconfigs,verbs=list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=get;list;watch
-// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinepools,verbs=list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinepools;machinehealthchecks,verbs=list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines/status,verbs=patch
 // +kubebuilder:rbac:groups=apiextensions.k8s.io,resources=customresourcedefinitions,verbs=list;watch
@@ -230,5 +230,5 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) controlplane
 		decision = controlplane.Plan(seen.snapshot)
 	}
 
-	return r.awaitSnapshot(seen, r.checkStorage(ctx, seen, decision))
+	return r.checkStorage(ctx, seen, decision)
 }

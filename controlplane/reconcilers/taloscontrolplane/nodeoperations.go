@@ -10,11 +10,14 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -54,13 +57,26 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 
 	// The bootstrap provider reports invalid settings.
 	config, configErr := talos.ClusterConfig(ctx, r.Client, seen.cluster)
-	seen.snapshot.ControlPlane.JoinProblem = cmp.Or(joinProblem(seen, config), r.prober().removedAPIsProblem(ctx, seen))
+	seen.snapshot.ControlPlane.JoinProblem = joinProblem(seen, config)
+	seen.snapshot.ControlPlane.RemovedAPIs = r.prober().removedAPIsProblem(ctx, seen)
+	seen.snapshot.ControlPlane.SnapshotDue, seen.snapshot.ControlPlane.SnapshotExpired = r.snapshotDue(seen)
 
 	if lost := machineconfig.LostClusterConfig(seen.cluster, config); lost != nil && configErr == nil {
 		seen.snapshot.ControlPlane.ClusterConfigProblem = lost.Error()
 	}
 
-	return nil
+	return r.observeOutage(ctx, seen)
+}
+
+// observeOutage marks the Machines that still have time to return from an outage.
+func (r *Reconciler) observeOutage(ctx context.Context, seen *observation) error {
+	checks, err := objects.HealthChecks(ctx, r.Client, client.ObjectKeyFromObject(seen.cluster))
+
+	for i, m := range seen.machines {
+		seen.snapshot.Machines[i].OutageGrace = admission.AfterOutage(checks, m.object, seen.snapshot.Now).Message
+	}
+
+	return err
 }
 
 // joinProblem returns why a new control-plane Machine could not join, or "": its boot image has too old an etcd.

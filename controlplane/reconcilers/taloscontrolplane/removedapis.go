@@ -5,6 +5,8 @@ package taloscontrolplane
 import (
 	"context"
 
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -12,11 +14,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-// removedAPIsProblem returns a message if a rollout is about to create the first Machine of a Kubernetes version that
-// removes APIs still in use, or "". Node operations make the same check for an in-place upgrade.
+// removedAPIsProblem returns a message if a new Machine would be the first of a Kubernetes version that removes APIs
+// still in use, or "". Node operations make the same check for an in-place upgrade.
 func (r prober) removedAPIsProblem(ctx context.Context, seen *observation) string {
 	spec := seen.path.ControlPlaneSpec(&seen.controlPlane.Spec, "")
-	if controlplane.StrategyOf(spec) == controlplanev1.InPlaceRollout || len(seen.machines) == 0 {
+	remaining := xslices.Filter(seen.machines, func(m *machine) bool { return m.object.DeletionTimestamp.IsZero() })
+	createsNone := controlplane.StrategyOf(spec) == controlplanev1.InPlaceRollout && len(remaining) >= int(ptr.Deref(spec.Replicas, 1))
+
+	if createsNone || len(seen.machines) == 0 {
 		return ""
 	}
 

@@ -11,28 +11,25 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// awaitSnapshot delays each step of a rollout until a recent etcd snapshot exists. The scheduler of node operations
-// takes the snapshot when it sees PlanSnapshotBeforeRolloutReason. A remediation does not wait.
-func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Decision) controlplane.Decision {
+// snapshotDue says that a rollout needs a recent etcd snapshot first, or returns "". The scheduler of node operations
+// takes it when it sees PlanSnapshotBeforeRolloutReason. expired is true if this rollout has had one before.
+func (r *Reconciler) snapshotDue(seen *observation) (message string, expired bool) {
 	tcp := seen.controlPlane
 	wanted := cmp.Or(tcp.Spec.NodeOperations.EtcdSnapshot, r.DefaultSnapshots).Mode == controlplanev1.SnapshotBeforeUpgrade
-	replaces := decision.Reason == controlplanev1.PlanRollingOutReason && controlplane.Acts(decision.Action)
 	record := schedule.SnapshotRecordOf(tcp)
+	rollout := schedule.RolloutOf(tcp)
 
-	if !wanted || !replaces || !seen.initialized() || record.Covers(schedule.RolloutOf(tcp), seen.snapshot.Now) {
-		return decision
+	switch {
+	case !wanted || !seen.initialized() || record.Covers(rollout, seen.snapshot.Now):
+		return "", false
+	case record.Failure != "":
+		return "Failed to take an etcd snapshot before the rollout replaces a Machine; retrying: " + record.Failure, record.Upgrade == rollout
+	default:
+		return "Taking an etcd snapshot before the rollout replaces a Machine", record.Upgrade == rollout
 	}
-
-	message := "Taking an etcd snapshot before the rollout replaces a Machine"
-	if record.Failure != "" {
-		message = "Failed to take an etcd snapshot before the rollout replaces a Machine; retrying: " + record.Failure
-	}
-
-	return controlplane.Decision{Action: controlplane.Wait{}, Reason: controlplanev1.PlanSnapshotBeforeRolloutReason, Message: message}
 }
 
 // reportSnapshots sets the EtcdSnapshotsCurrent condition. If the spec sets no mode, it is shown only after a failure.

@@ -116,6 +116,16 @@ func Machines(ctx context.Context, cache client.Reader, cluster client.ObjectKey
 	return list.Items, err
 }
 
+// HealthChecks returns the MachineHealthChecks of a Cluster. They are the cache's own objects, and must not be modified.
+func HealthChecks(ctx context.Context, cache client.Reader, cluster client.ObjectKey) ([]clusterv1.MachineHealthCheck, error) {
+	list := &clusterv1.MachineHealthCheckList{}
+	if err := cache.List(ctx, list, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list MachineHealthChecks: %w", err)
+	}
+
+	return xslices.Filter(list.Items, func(check clusterv1.MachineHealthCheck) bool { return check.Spec.ClusterName == cluster.Name }), nil
+}
+
 // Annotate sets annotations without a lock, and removes those that are nil. It fails if the object has been recreated.
 func Annotate(ctx context.Context, c client.Writer, object client.Object, values map[string]*string) error {
 	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": object.GetUID(), "annotations": values}})

@@ -9,12 +9,13 @@ import (
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
 // Percentages of the quota.
 const (
-	// A nearlyFull database is defragmented if that frees worthFreeing, an almostFull one even outside a window.
+	// A nearlyFull database is defragmented if that frees worthFreeing, and for an almostFull one that is a repair.
 	nearlyFull, almostFull, worthFreeing = 70, 85, 10
 
 	// During the alarm, a database is defragmented if that frees anything. The alarm is ended once all are below stillFull.
@@ -36,18 +37,18 @@ func planDefragmentation(p *planner) *Decision {
 	}
 
 	pauseCostsQuorum := p.etcd.Voters()-1 < etcd.Quorum(p.etcd.Voters())
-	busy := len(p.leaving) > 0 || otherOperation(p, nil) != nil
-
-	if busy || !p.etcd.MayAdd().OK || (pauseCostsQuorum && !ptr.Deref(settings.AllowDowntime, false)) {
+	if !p.etcd.MayAdd().OK || (pauseCostsQuorum && !ptr.Deref(settings.AllowDowntime, false)) {
 		return nil
 	}
 
-	threshold := int64(nearlyFull)
-	if p.ControlPlane.ClosedWindow != "" {
-		threshold = almostFull
-	}
+	return defragmentNext(p, func(d etcd.Database) bool {
+		request := admission.Request{Window: p.window()}
+		if d.Fills(almostFull) {
+			request.Purpose = admission.Repair
+		}
 
-	return defragmentNext(p, func(d etcd.Database) bool { return d.Fills(threshold) && d.Frees(worthFreeing) })
+		return d.Fills(nearlyFull) && d.Frees(worthFreeing) && p.awaitDeletions(request, nil) == nil && p.awaitOperations(request) == nil
+	})
 }
 
 // endAlarm defragments etcd and then disarms its NOSPACE alarm. It waits for no node operation or maintenance window,

@@ -5,7 +5,10 @@ package controlplane
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 )
 
 // Disrupts returns the Machine that must hold the disruption lease before the action runs, or "".
@@ -41,11 +44,9 @@ func (p *planner) removesDeadMember(action Action) bool {
 
 // noOperationInterferes defers remediation during a node operation, unless that runs elsewhere and m's member is dead.
 func noOperationInterferes(p *planner, m *Machine) *rejection {
-	if m.Operation == "" && p.hasOnlyDeadMembers(m) {
-		return nil
-	}
+	takesNothing := m.Operation == "" && p.hasOnlyDeadMembers(m)
 
-	return deferral(otherOperation(p, nil))
+	return deferral(p.awaitOperations(admission.Request{Purpose: admission.Repair, TakesNothing: takesNothing}))
 }
 
 func storageAllows(_ *planner, m *Machine) *Decision {
@@ -61,13 +62,16 @@ func storageAllows(_ *planner, m *Machine) *Decision {
 	return wait(reason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
 }
 
-// needsSurge reports whether to create a replacement before a deleted Machine is gone, because that Machine needs a
-// node for its volume replicas or has already left etcd. The surge limit must allow it, and every deleted Machine must
-// be waiting for storage.
+// needsSurge reports whether to create a replacement before a deleted Machine is gone. Every deleted Machine must be
+// waiting for storage. One that has left etcd is always replaced, and one that needs a node for its volume replicas if
+// the surge limit allows that.
 func (p *planner) needsSurge() bool {
-	return len(p.ours) < p.replicas()+p.surge() &&
-		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode || p.heldOutsideEtcd(m) }) &&
-		!slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.StorageBlocker == "" })
+	outsideEtcd := len(xslices.Filter(p.leaving, p.heldOutsideEtcd))
+	lacksMember := outsideEtcd > 0 && len(p.ours)-outsideEtcd < p.replicas()
+	lacksNode := len(p.ours) < p.replicas()+p.surge() &&
+		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode })
+
+	return (lacksMember || lacksNode) && !slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.StorageBlocker == "" })
 }
 
 // heldByStorage reports whether a deleted Machine waits for storage, and keeps a working etcd member meanwhile.

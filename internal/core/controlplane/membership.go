@@ -8,6 +8,7 @@ import (
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -68,7 +69,7 @@ func awaitUnhookedDeletions(p *planner) *Decision {
 			continue
 		}
 
-		if d := removeLateMember(p, m); d != nil && Acts(d.Action) && (p.removesDeadMember(d.Action) || otherOperation(p, m) == nil) {
+		if d := removeLateMember(p, m); d != nil && Acts(d.Action) && p.awaitTurnToLeave(m, d.Action) == nil {
 			return d
 		}
 
@@ -97,18 +98,27 @@ func removeLateMember(p *planner, m *Machine) *Decision {
 	return removeUnmatchedMember(p, m)
 }
 
-// leaveInTurn returns leaveOne's decision, or a wait if that would disrupt etcd while another Machine has a node
-// operation. Releasing the hook or removing a dead member disrupts nothing.
+// leaveInTurn returns leaveOne's decision, or a wait for the node operation of another Machine.
 func leaveInTurn(p *planner, m *Machine) *Decision {
 	d := leaveOne(p, m)
-
-	if _, done := d.Action.(ReleaseHook); Acts(d.Action) && !done && !p.removesDeadMember(d.Action) {
-		if busy := otherOperation(p, m); busy != nil {
-			return busy
-		}
+	if !Acts(d.Action) {
+		return d
 	}
 
-	return d
+	return cmp.Or(p.awaitTurnToLeave(m, d.Action), d)
+}
+
+// awaitTurnToLeave asks the admission for a step of m's deletion. Releasing the hook or removing a dead member disrupts
+// nothing.
+func (p *planner) awaitTurnToLeave(m *Machine, action Action) *Decision {
+	_, releases := action.(ReleaseHook)
+	request := admission.Request{Machine: m.Name, TakesNothing: releases || p.removesDeadMember(action)}
+
+	if m.unhealthy() {
+		request.Purpose = admission.Repair
+	}
+
+	return p.awaitOperations(request)
 }
 
 // leaveOne returns the next step for one deleted Machine: wait for its drain, remove its etcd member, or release it.

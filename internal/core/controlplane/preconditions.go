@@ -12,6 +12,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -32,7 +33,7 @@ var creation = []precondition{
 	{"The machine config contains the settings of the cluster's TalosClusterConfig, if it has had one.", clusterConfigPresent},
 	{"The infrastructure machine is cloned from the template.", templateUsable},
 	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
-	{"No Machine is created during a deletion, except to replace the last one.", noMachineDeleting},
+	{"No Machine is created during a deletion, except to replace the last one or one that storage holds.", noMachineDeleting},
 	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersHealthy},
 	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", anyMachineExists},
 	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
@@ -135,11 +136,16 @@ func topologySettled(p *planner, _ *Machine) *Decision {
 
 // noMachineDeleting waits while a Machine is being deleted. A creation (m is nil) goes ahead if that deletion needs it.
 func noMachineDeleting(p *planner, m *Machine) *Decision {
-	if len(p.leaving) == 0 || (m == nil && (p.lastMachineDeleting() || p.needsSurge())) {
+	if m == nil && (p.lastMachineDeleting() || p.needsSurge()) {
 		return nil
 	}
 
-	return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s is being deleted: %s", p.leaving[0].Name, p.leaving[0].stage())
+	request := admission.Request{Purpose: admission.Planned}
+	if m == nil && len(p.live) < p.replicas() {
+		request.Purpose = admission.Repair
+	}
+
+	return p.awaitDeletions(request, nil)
 }
 
 // lastMachineDeleting is true when the only Machine is being deleted. Its etcd data and pods need a new Machine first.
@@ -151,17 +157,6 @@ func (p *planner) lastMachineDeleting() bool {
 	members := p.etcd.MembersOf(p.leaving[0].Name)
 
 	return len(members) == 1 && p.etcd.MayRemove(members[0].ID).Reason == etcd.LastMember
-}
-
-// otherOperation returns a wait if a Machine other than except has an in-place operation or a storage evacuation.
-func otherOperation(p *planner, except *Machine) *Decision {
-	for _, m := range p.ours {
-		if m != except && m.Operation != "" {
-			return wait(controlplanev1.PlanOperationRunningReason, "An operation is running on Machine %s: %s", m.Name, m.Operation)
-		}
-	}
-
-	return nil
 }
 
 // othersHealthy requires all Machines but m, the one to delete, to be healthy. m is nil for a creation. To create a
@@ -195,8 +190,10 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 		}
 	}
 
+	replacesHeld := starting == "" && slices.ContainsFunc(p.leaving, p.heldOutsideEtcd)
+
 	switch {
-	case m == nil && p.pendingReplacement() != nil && anotherServes:
+	case m == nil && (p.pendingReplacement() != nil || replacesHeld) && anotherServes:
 		return nil
 	case unhealthy != "":
 		return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", unhealthy)

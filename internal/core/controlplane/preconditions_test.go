@@ -76,7 +76,7 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 				{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason},
 				{when: "it is at the step of this version", change: with(topologyWantsNewerVersion, topologyStepIsSpecVersion)},
 			},
-			"No Machine is created during a deletion, except to replace the last one.": {
+			"No Machine is created during a deletion, except to replace the last one or one that storage holds.": {
 				{change: deletedUpTo(cp01, deletionStarted), blocksWith: controlplanev1.PlanMachineDeletingReason},
 				{when: "the only Machine is deleted", change: func(s *controlplane.Snapshot) {
 					*s = healthyReplicas(1)
@@ -117,6 +117,7 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 			"Cluster deletion takes precedence.":                                                 {{change: clusterDeleting, blocksWith: deferred}},
 			"A pending topology version change would make the replacement outdated immediately.": {{change: topologyWantsNewerVersion, blocksWith: deferred}},
 			"A node that Ichor is rebooting is not unhealthy.":                                   {{change: rebooting(cp05), blocksWith: deferred}},
+			"After an outage, the last nodes get time to return.":                                {{change: onMachines(func(m *controlplane.Machine) { m.OutageGrace = "nodes are returning" })(cp05), blocksWith: deferred}},
 			"A Machine is remediated only if its replacement can be created.":                    {{change: noSecrets, blocksWith: deferred}},
 			"Another replacement will not fix a failure that recurs on each one.":                {{change: with(maxRetry(1), createdByRemediation(cp05, firstRetry, time.Minute)), blocksWith: cannotBeRemediated}},
 			"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.": {

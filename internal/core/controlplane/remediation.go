@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -47,6 +48,7 @@ var remediation = []struct {
 	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *rejection { return deferral(clusterNotDeleting(p, nil)) }},
 	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *rejection { return deferral(topologySettled(p, nil)) }},
 	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
+	{"After an outage, the last nodes get time to return.", outageGraceOver},
 	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *rejection { return deferral(replaceable(p, m)) }},
 	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},
 	{"One deletion at a time, unless deletions are blocked by storage or unhealthy members and this Machine has no healthy member to lose.", noOtherDeletion},
@@ -256,34 +258,42 @@ func retryLimits(p *planner, m *Machine) *rejection {
 	return rejected
 }
 
+func outageGraceOver(_ *planner, m *Machine) *rejection {
+	if m.OutageGrace == "" {
+		return nil
+	}
+
+	return deferRemediation("%s", m.OutageGrace)
+}
+
 // noOtherDeletion defers remediating m while another Machine is being deleted. If m has no healthy etcd member, it
-// ignores deletions that wait for etcd or storage.
+// ignores deletions that wait for etcd or storage, because those may need m's replacement.
 func noOtherDeletion(p *planner, m *Machine) *rejection {
-	if slices.ContainsFunc(p.etcd.MembersOf(m.Name), etcd.MemberState.Healthy) {
-		return deferral(noMachineDeleting(p, m))
+	mayHaveHealthyMember := slices.ContainsFunc(p.possibleMembers(m), etcd.MemberState.Healthy)
+	request := admission.Request{Purpose: admission.Repair, Urgent: !slices.ContainsFunc(p.etcd.MembersOf(m.Name), etcd.MemberState.Healthy)}
+
+	return deferral(p.awaitDeletions(request, func(other *Machine) bool {
+		return (other.heldByStorage() && !mayHaveHealthyMember) || p.waitsForEtcd(other)
+	}))
+}
+
+// waitsForEtcd reports whether a deleted Machine cannot leave etcd until the membership changes.
+func (p *planner) waitsForEtcd(m *Machine) bool {
+	if !m.Hook || !m.Deletion.AtHook {
+		return false
 	}
 
-	for _, other := range p.leaving {
-		if other.heldByStorage() && !slices.ContainsFunc(p.possibleMembers(m), etcd.MemberState.Healthy) {
-			continue
-		}
-
-		if !other.Hook || !other.Deletion.AtHook { // not at the etcd hook, so it cannot be waiting for etcd
-			return deferral(noMachineDeleting(p, m))
-		}
-
-		switch leaveOne(p, other).Reason {
-		case controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason, controlplanev1.PlanEtcdLastMemberReason:
-		default:
-			return deferral(noMachineDeleting(p, m))
-		}
-	}
-
-	return nil
+	return slices.Contains([]string{
+		controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason, controlplanev1.PlanEtcdLastMemberReason,
+	}, leaveOne(p, m).Reason)
 }
 
 // replacementFirst defers remediating m until the previously remediated Machine is replaced, unless m prevents that.
 func replacementFirst(p *planner, m *Machine) *rejection {
+	if p.needsSurge() && slices.ContainsFunc(p.etcd.MembersOf(m.Name), etcd.MemberState.Healthy) {
+		return deferRemediation("the replacement for %s has not been created yet", p.leaving[0].Name)
+	}
+
 	// A deletion that noOtherDeletion has let pass waits for a new etcd member, which cannot join until m is gone.
 	record := p.pendingReplacement()
 	if record == nil || p.hasOnlyDeadMembers(m) || len(p.leaving) > 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -19,10 +20,22 @@ func planRollout(p *planner) *Decision {
 	}
 
 	outdated := p.outdated()
-	if len(outdated) == 0 || p.awaitsWindow() {
+	// While the rollout is held, planScaling refills a control plane that lacks Machines.
+	lacksMachines := len(p.live) < p.replicas()
+	if len(outdated) == 0 || p.awaitsWindow() || (lacksMachines && p.upgradeHeld()) {
 		return nil
 	}
 
+	d := nextRolloutStep(p, outdated)
+	if _, creates := d.Action.(CreateMachine); !Acts(d.Action) || (creates && lacksMachines) {
+		return d
+	}
+
+	return cmp.Or(p.admit(&admission.Cluster{}, admission.Request{RemovedAPIs: p.removedAPIs(), Snapshot: p.snapshot()}), d)
+}
+
+// nextRolloutStep creates a replacement, or deletes an outdated Machine.
+func nextRolloutStep(p *planner, outdated []*Machine) *Decision {
 	m := p.nextToDelete(outdated)
 	message := "Machine " + m.Name + " is being replaced: " + m.describeDifferences()
 
@@ -125,7 +138,7 @@ func planScaling(p *planner) *Decision {
 }
 
 func (p *planner) create() CreateMachine {
-	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.pendingReplacement(), Version: p.versionUntilWindow()}
+	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.pendingReplacement(), Version: p.versionWhileHeld()}
 }
 
 // nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in

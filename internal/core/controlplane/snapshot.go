@@ -96,6 +96,14 @@ type ControlPlane struct {
 	// ClosedWindow says when the next maintenance window opens. It is empty if one is open, or the cluster has none.
 	ClosedWindow string
 
+	// RemovedAPIs is why clients are not ready for the Kubernetes version of the spec, or empty.
+	RemovedAPIs string
+
+	// SnapshotDue says that a rollout waits for an etcd snapshot, or is empty. SnapshotExpired is true if that only
+	// renews one, so that the rollout has begun.
+	SnapshotDue     string
+	SnapshotExpired bool
+
 	// ClusterConfigProblem explains that the Cluster has lost its TalosClusterConfig, or is empty.
 	ClusterConfigProblem string
 
@@ -152,6 +160,9 @@ type Machine struct {
 
 	// Operation is the name of the in-place operation that is running on it, or empty.
 	Operation string
+
+	// OutageGrace is why its node still has time to return from an outage, or empty.
+	OutageGrace string
 
 	// StorageBlocker explains why its volumes prevent or delay its deletion, or is empty. For a Machine that is not
 	// deleted yet, the observer sets it only when a plan would delete the Machine.

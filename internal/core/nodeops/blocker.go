@@ -3,26 +3,18 @@
 package nodeops
 
 import (
-	"fmt"
-
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Blocker is a reason why something waits. The zero value means that nothing does.
-type Blocker struct {
-	// Reason is a reason of the NodeOperations condition.
-	Reason  string `json:"reason,omitempty"`
-	Message string `json:"message,omitempty"`
-}
+// Blocker is a reason why something waits. Its Reason is one of the NodeOperations condition.
+type Blocker = admission.Blocker
 
 // Blocked returns a Blocker with a reason and a formatted message.
 func Blocked(reason, format string, args ...any) Blocker {
-	return Blocker{reason, fmt.Sprintf(format, args...)}
+	return admission.Blocked(reason, format, args...)
 }
-
-// Blocks reports whether the Blocker is set.
-func (b Blocker) Blocks() bool { return b.Reason != "" }
 
 // Queued returns the Blocker of work that waits for its turn.
 func Queued(format string, args ...any) Blocker {

@@ -42,8 +42,11 @@ type Machine struct {
 
 	ControlPlane, Deleting bool
 
-	// Deletion is what a deleted Machine waits for.
+	// Deletion is what a deleted Machine waits for, or why Cluster API may not delete the Machine yet.
 	Deletion Blocker
+
+	// AwaitsReplacement is true if a rollout of the control plane is to replace the Machine.
+	AwaitsReplacement bool
 
 	// Unavailable is true if the Node is missing, not ready or about to be deleted.
 	Unavailable bool

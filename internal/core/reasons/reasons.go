@@ -39,6 +39,9 @@ type Row struct {
 	// Scheduled is true for a wait until a time that may be days away.
 	Scheduled bool
 
+	// HoldsPlanned is true if an upgrade can wait long with this reason, which must then delay no repair.
+	HoldsPlanned bool
+
 	// AdvisesDeletion and AdvisesEdit are true if the message may advise deleting a Machine, or changing a label or an annotation.
 	AdvisesDeletion, AdvisesEdit bool
 }

@@ -13,6 +13,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -187,41 +188,49 @@ func (q *deletionQueue) disrupts(d Deletion) bool {
 	return q.reachable(d.Request.Node) && (d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
 }
 
-// exhausted reports whether the lease has no room for d: another control-plane Machine has an entry, or the policy's
-// limit of disrupted storage nodes is reached. A control-plane node without data is exempt from that limit.
+// exhausted reports whether the admission makes d wait for the disruptions that have a lease entry. A control-plane node
+// without data is exempt from the policy's limit of disrupted storage nodes.
 func (q *deletionQueue) exhausted(d Deletion) bool {
-	used := 0
-
-	for _, entry := range q.entries {
-		if entry.ControlPlane && d.ControlPlane {
-			return true
-		}
-
-		if entry.Evacuating || q.guards(d).HoldsData(entry.Node) {
-			used++
-		}
+	var running admission.Cluster
+	for machine, entry := range q.entries {
+		running.Add(admission.Disruption{Machine: machine, ControlPlane: entry.ControlPlane, HasData: entry.Evacuating || q.guards(d).HoldsData(entry.Node)})
 	}
 
-	return used >= d.Request.Policy.MaxConcurrentDisruptions && (!d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
+	request := admission.Request{Machine: d.Machine, ControlPlane: d.ControlPlane, Safety: admission.CheckedNext}
+	if !d.ControlPlane || q.guards(d).HoldsData(d.Request.Node) {
+		request.StorageLimit = d.Request.Policy.MaxConcurrentDisruptions
+	}
+
+	return running.Admit(&request).Blocks()
 }
 
 // blocked decides on a deletion whose data cannot be moved. It queues the deletion if only other disruptions are the
 // cause, and otherwise reports the obstacle.
 func (q *deletionQueue) blocked(d Deletion) DeletionDecision {
-	switch alone := q.guards(d).Delete(d.Request); {
-	case alone.Eviction != EvictionInfeasible, q.awaitsEvacuation(d, alone):
+	alone := q.guards(d).Delete(d.Request)
+	if alone.Eviction != EvictionInfeasible || q.awaitsEvacuation(d, alone) {
 		return q.enqueue(d)
-	case alone.NeedsNode():
-		message := alone.Message()
-		if !d.ControlPlane {
-			message += ". " + addWorkerAdvice
-		}
+	}
 
-		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageWaitingForCapacityReason, Message: message}
-	case alone.Transient():
-		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageUnsafeReason, Message: alone.Message()}
+	decision := DeletionDecision{Action: ActionWait, Reason: alone.DeletionReason(), Message: alone.Message()}
+	if alone.NeedsNode() && !d.ControlPlane && q.reachable(d.Request.Node) { // a node that is down is replaced at once
+		decision.Message += ". " + addWorkerAdvice
+	}
+
+	return decision
+}
+
+// DeletionReason returns the condition reason of a deletion that the verdict does not let start.
+func (v Verdict) DeletionReason() string {
+	switch {
+	case v.Result == ResultUnknown:
+		return controlplanev1.StorageUnknownReason
+	case v.NeedsNode():
+		return controlplanev1.StorageWaitingForCapacityReason
+	case v.Transient():
+		return controlplanev1.StorageUnsafeReason
 	default:
-		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageEvacuationBlockedReason, Message: alone.Message()}
+		return controlplanev1.StorageEvacuationBlockedReason
 	}
 }
 

@@ -79,11 +79,13 @@ func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	return releaseDeletion(ctx, s, v, gates, waiting)
 }
 
-// DeletionBlocker returns what a deleted Machine waits for. It prefers the storage condition, which explains the wait,
-// to Cluster API's Deleting condition, which only names the deletion hook.
+// DeletionBlocker returns what the deletion of a Machine waits for, before or after it has begun. It prefers the storage
+// condition, which explains the wait, to Cluster API's Deleting condition, which only names the deletion hook.
 func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	if m.DeletionTimestamp.IsZero() {
-		return nodeops.Blocker{}
+		held := controlplanev1.MachineDeletionAllowedCondition
+
+		return nodeops.Blocker{Reason: conditions.GetReason(m, held), Message: conditions.GetMessage(m, held)}
 	}
 
 	if hold := storage.Hold(m); hold != nil {
@@ -93,13 +95,16 @@ func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	return nodeops.Blocker{Reason: controlplanev1.PlanMachineDeletingReason, Message: conditions.GetMessage(m, clusterv1.MachineDeletingCondition)}
 }
 
-// deletionOf describes a Machine that is being deleted, for schedule.NextDeletion.
+// deletionOf describes a Machine that is being deleted, for schedule.FirstDeletion.
 func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion {
+	notReady := !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition)
+
 	return schedule.Deletion{
 		Machine: m.Name, HasGatesHook: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
 		Leased:       lease.Entries[m.Name].Operation == disruption.Deletion,
 		NeedsLease:   util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
-		NodeNotReady: !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition),
+		NodeNotReady: notReady,
+		Unhealthy:    notReady && conditions.IsFalse(m, clusterv1.MachineHealthCheckSucceededCondition),
 	}
 }
 
@@ -114,18 +119,18 @@ func releaseDeletion(ctx context.Context, s *scope.Scope, v *clusterView, gates 
 		}
 	}
 
-	next, awaited := schedule.NextDeletion(waiting, rebooting)
+	next, decision := schedule.FirstDeletion(waiting, rebooting, nodeops.Blocker{})
 	if next == "" {
 		return nil
 	}
 
 	checked := s.Clock.Now()
 
-	blocker := nodeops.Blocked(controlplanev1.OperationQueuedReason, "Machine %s must finish first", awaited)
-	if awaited == "" {
-		blocker = checkGates(ctx, s, gates)
+	if !decision.Blocks() { // only now are the gates worth reading
+		_, decision = schedule.FirstDeletion(waiting, rebooting, checkGates(ctx, s, gates))
 	}
 
+	blocker := decision.Blocker
 	if !blocker.Blocks() {
 		return objects.UnlessExpired(ctx, s.Clock, checked, func(ctx context.Context) error {
 			return setDeletionHook(ctx, s.Client, v.machineByName[next], controlplanev1.GatesHookAnnotation, false)

@@ -226,6 +226,7 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 		Name: object.Name, NodeName: s.NodeName(object), Created: object.CreationTimestamp.Time,
 		ControlPlane: util.IsControlPlaneMachine(object), Deleting: !object.DeletionTimestamp.IsZero(), Leased: leased || state.Running(),
 		Settings: nodeops.SettingsFor(s.TCP, object), State: state, Assessment: last.Assessment, Deletion: DeletionBlocker(object),
+		AwaitsReplacement: awaitsReplacement(s.TCP, object),
 	}
 
 	hasNode := object.Status.NodeRef.IsDefined()
@@ -254,15 +255,11 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 // controlPlaneChanging reports whether control-plane Machines are being added, removed or replaced, or may be about to,
 // because the TalosControlPlane's latest spec is not reconciled yet.
 func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
-	replaces := controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)
 
 	for i := range machines {
 		if m := &machines[i]; util.IsControlPlaneMachine(m) {
-			waitsForUpgradePath := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
-			outdated := conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForUpgradePath
-
-			if !m.DeletionTimestamp.IsZero() || (replaces && outdated) {
+			if !m.DeletionTimestamp.IsZero() || awaitsReplacement(tcp, m) {
 				return true
 			}
 
@@ -271,6 +268,14 @@ func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clus
 	}
 
 	return count != ptr.Deref(tcp.Spec.Replicas, 1) || tcp.Status.ObservedGeneration != tcp.Generation
+}
+
+// awaitsReplacement reports whether a rollout of the control plane is to replace a Machine.
+func awaitsReplacement(tcp *controlplanev1.TalosControlPlane, m *clusterv1.Machine) bool {
+	replaces := util.IsControlPlaneMachine(m) && controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
+	waitsForUpgradePath := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
+
+	return replaces && conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForUpgradePath
 }
 
 // checkSkew returns a blocker if a Machine's Kubernetes upgrade would violate the version skew policy. It compares a

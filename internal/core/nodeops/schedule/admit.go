@@ -8,6 +8,7 @@ import (
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
@@ -99,20 +100,24 @@ func (s *scheduler) admit(m queued) Admission {
 	return Admission{Machine: m.Machine, Granted: true}
 }
 
-// firstBlocker returns the result of the first precondition that blocks the Machine's work, or the zero value.
+// firstBlocker asks the admission whether the Machine's work may start, and returns why not, or the zero value.
 func (s *scheduler) firstBlocker(m queued) nodeops.Blocker {
-	applicable := preconditions
+	var request admission.Request
 	if m.Work().Urgent() {
-		applicable = urgentPreconditions
+		request = s.urgentRequest(m)
+	} else {
+		request = s.request(m)
 	}
 
-	for _, rule := range applicable {
-		if blocker := rule(s, m); blocker.Blocks() {
-			return blocker
-		}
+	request.Machine = m.Name
+	request.ControlPlane = m.ControlPlane
+	request.Purpose = purposeOf(m)
+
+	if s.Checks.Safety != nil {
+		request.Safety = func() nodeops.Blocker { return s.Checks.Safety(m.Machine, s.disrupted) }
 	}
 
-	return nodeops.Blocker{}
+	return s.running.Admit(&request).Blocker
 }
 
 // Tiers order the Machines. Each pool of order.pools has its own tier from tierPools on.
@@ -173,14 +178,20 @@ type scheduler struct {
 	// Names of Machines that block others.
 	leasedControlPlane, controlPlaneDown, leasedForConfig string
 
+	// gateSuspect names a Machine that is to undo a change which may have closed the gates.
+	gateSuspect string
+
 	// cleaningUp names a Machine whose cleanup has not ended.
 	cleaningUp string
 
 	// controlPlaneOutdated names a control-plane Machine that may run another config than the desired one.
 	controlPlaneOutdated string
 
-	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
-	controlPlaneRestarting, controlPlaneReverting string
+	// controlPlaneReverting names a control-plane Machine that has to go back before a worker reboots urgently.
+	controlPlaneReverting string
+
+	// running holds the operations and deletions of control-plane Machines that have a lease entry.
+	running admission.Cluster
 
 	// slotHolders holds the workers that occupy one of the MaxLightOperations slots, which are for work that interrupts nothing.
 	slotHolders map[string]bool
@@ -342,8 +353,8 @@ func (s *scheduler) recordLease(m queued) {
 	}
 }
 
-// recordControlPlaneLease counts the lease entry of a control-plane Machine. It also marks the node as restarting,
-// which delays urgent work on the others, unless its work interrupts nothing or it now only waits for the cluster.
+// recordControlPlaneLease counts the lease entry of a control-plane Machine. It delays even urgent work on the others,
+// unless its work interrupts nothing or it now only waits for the cluster.
 func (s *scheduler) recordControlPlaneLease(m queued) {
 	s.leasedControlPlane = m.Name
 
@@ -353,9 +364,12 @@ func (s *scheduler) recordControlPlaneLease(m queued) {
 	deletionNeedsEndpoint := m.Deleting && s.Verdict.EndpointDown != ""
 	waitsForCluster := pastOwnChecks || hadTimeToRecover || deletionNeedsEndpoint
 
+	state := admission.Waiting
 	if !waitsForCluster && (m.Deleting || !m.Work().Light()) {
-		s.controlPlaneRestarting = m.Name
+		state = admission.Active
 	}
+
+	s.running.Add(admission.Disruption{Machine: m.Name, ControlPlane: true, State: state})
 }
 
 // indexOrder records whom other Machines must wait for: the Machine of the lowest tier for each class of work, and a
@@ -385,8 +399,8 @@ func (s *scheduler) indexOrder(m queued) {
 	}
 }
 
-// indexBlockers records how a Machine blocks others: with a failure or a postponed reboot, or on the control plane, by
-// needing an urgent revert, being down, or being furthest behind in a Kubernetes upgrade.
+// indexBlockers records how a Machine blocks others: with a failure, a postponed reboot or a closed gate, or on the control
+// plane, by needing an urgent revert, being down, or being furthest behind in a Kubernetes upgrade.
 func (s *scheduler) indexBlockers(m queued) {
 	if m.State.Record.Stuck {
 		s.stop(m, m.State.Record.Work.Kind)
@@ -398,6 +412,10 @@ func (s *scheduler) indexBlockers(m queued) {
 
 	if until := m.PostponedUntil(); m.Work().Reboots() && until.After(s.retryAt) {
 		s.retryAt = until
+	}
+
+	if s.mayReopenGates(m) && !m.State.Record.Stuck && !m.Settings.Prohibition.Blocks() {
+		s.gateSuspect = m.Name
 	}
 
 	if !m.ControlPlane {

@@ -187,8 +187,15 @@ func TestMaintenanceWindowsFollowDaylightSavingTime(t *testing.T) {
 	}
 }
 
+func TestClosedGateHoldsNoDeletionOfAMachineThatFailedItsHealthCheck(t *testing.T) {
+	for _, unhealthy := range []bool{false, true} {
+		_, decision := schedule.FirstDeletion([]schedule.Deletion{{Machine: "a", HasGatesHook: true, NodeNotReady: true, Unhealthy: unhealthy}}, "", blocked)
+		check.Equal(t, !unhealthy, decision.Blocks())
+	}
+}
+
 // The user's gates must see one disruption at a time. Machines a and b are being deleted: one with the gates hook is
-// still blocked, and one without it is already under way. NextDeletion returns the blocked Machine to release next, and
+// still blocked, and one without it is already under way. FirstDeletion returns the blocked Machine to release next, and
 // the Machine whose deletion or reboot it must first await. A Machine that has the disruption lease (Leased) does not
 // await one that needs it, because each would wait for the other.
 func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
@@ -206,9 +213,9 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 			test.a.Machine = "a"
 			test.b.Machine = "b"
 
-			next, awaited := schedule.NextDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting)
+			next, decision := schedule.FirstDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting, nodeops.Blocker{})
 			check.EqualIn(t, name, test.next, next)
-			check.EqualIn(t, name, test.awaited, awaited)
+			check.EqualIn(t, name, test.awaited, decision.Awaits)
 		})
 	}
 }

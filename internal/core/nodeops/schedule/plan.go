@@ -101,12 +101,7 @@ func NewPlan(admissions []Admission) Plan {
 	var oldest version.Talos
 
 	for _, admission := range admissions {
-		// A deleted Machine shows its deletion, unless its operation still has to run the after-reboot hook.
-		row := rowOf(admission)
-		if m := admission.Machine; m.Deleting && !m.State.Record.Hooks.InProgress() {
-			row = deletionRow(m)
-		}
-
+		row := withDeletion(rowOf(admission), admission.Machine)
 		row.Message = prose.Shorten(row.Message)
 		plan.Nodes = append(plan.Nodes, row)
 
@@ -215,9 +210,28 @@ func warningsAbout(m *nodeops.Machine) (warnings []string) {
 // operationDelete is the Operation of a deleted Machine's row. No executor runs it.
 const operationDelete nodeops.Kind = "Delete"
 
-// deletionRow returns the row of a Machine that is being deleted. It has no versions: the node is no longer assessed.
-func deletionRow(m *nodeops.Machine) Row {
-	return Row{Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Operation: operationDelete, Description: "delete the Machine", Blocker: m.Deletion}
+// The descriptions of a deletion that has begun, and of one that Ichor holds before that.
+const (
+	deleting         = "delete the Machine"
+	awaitingDeletion = "let Cluster API delete the Machine"
+)
+
+// withDeletion returns the row of a Machine's deletion if that matters more than its operation, and otherwise row.
+func withDeletion(row Row, m *nodeops.Machine) Row {
+	deletion := Row{Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Operation: operationDelete, Description: deleting, Blocker: m.Deletion}
+
+	switch {
+	case m.Deleting && !m.State.Record.Hooks.InProgress(): // unless its operation still has to run the after-reboot hook
+		return deletion // without versions, because the node is no longer assessed
+	case !m.Deleting && m.Deletion.Blocks() && reasons.Of(m.Deletion.Reason).Urgency >= reasons.Of(row.Reason).Urgency:
+		deletion.Description = awaitingDeletion
+		deletion.Current = row.Current
+		deletion.Target = row.Target
+
+		return deletion
+	default:
+		return row
+	}
 }
 
 // rowOf describes a Machine's running or next operation. Its Blocker is the first that applies of: stuck, failed,
@@ -323,6 +337,8 @@ func (r Row) Sentence() string {
 
 	switch {
 	case r.Reason == controlplanev1.OperationFailedReason: // the message names the work
+	case r.Description == awaitingDeletion:
+		sentence = "Waiting to delete Machine " + r.Machine
 	case r.Operation == operationDelete:
 		sentence += " is being deleted"
 	case r.Step != "":
@@ -400,7 +416,7 @@ func (p Plan) WithHealth(c *Input) Plan {
 	}
 
 	if p.Reason == controlplanev1.PlanUpToDateReason {
-		p.Message += unhealthyNodes(c)
+		p.Message = cmp.Or(pendingReplacements(c), p.Message) + unhealthyNodes(c)
 	}
 
 	p.EndpointDown = c.Verdict.EndpointDown
@@ -475,6 +491,23 @@ func takeBackProgress(c *Input) []string {
 	}
 
 	return sentences
+}
+
+// pendingReplacements replaces the sentence "All nodes are up to date" while Machines await a rollout, or returns "".
+func pendingReplacements(c *Input) string {
+	var outdated []string
+
+	for i := range c.Machines {
+		if m := &c.Machines[i]; m.AwaitsReplacement {
+			outdated = append(outdated, m.Name)
+		}
+	}
+
+	if len(outdated) == 0 {
+		return ""
+	}
+
+	return "No node needs an operation until the control plane has replaced Machine " + prose.Names(outdated)
 }
 
 // unhealthyNodes returns the end of the sentence "All nodes are up to date" that names the unhealthy nodes, or "".

@@ -13,6 +13,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
@@ -27,61 +28,104 @@ const MaxLightOperations = 16
 // reboot belongs in safety.Rules.
 type precondition func(*scheduler, queued) nodeops.Blocker
 
-// preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips
-// those that its own repair would otherwise wait for.
-var preconditions = []precondition{
-	(*scheduler).notProhibited,        // Node operations must be activated, and no mode, strategy or lock label may forbid them.
-	(*scheduler).notStopped,           // A change that has failed on one node must not reach another.
-	(*scheduler).notSuspected,         // A config change must wait until it is known whether it has caused a failure.
-	(*scheduler).connected,            // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
-	(*scheduler).cleanedUp,            // A node that an aborted operation has left cordoned must be back in service before another is drained.
-	(*scheduler).notPostponed,         // A postponed operation must wait for its retry delay.
-	(*scheduler).inWindow,             // A maintenance window must be open, unless the node has not joined or an operation has left it unavailable.
-	(*scheduler).schematicRegistered,  // The schematic must be registered, or the Image Factory serves no installer for it.
-	(*scheduler).etcdUpgradable,       // All etcd members must run a patch release from which etcd can go to its next minor version.
-	(*scheduler).componentInOrder,     // Kubernetes components must be upgraded in order, within the version skew policy.
-	(*scheduler).inTurn,               // The control plane must go first, then each pool's canary node, and then the pools in order.
-	(*scheduler).managerLast,          // The manager's node must get a change last in its pool, so that the manager can still take it back.
-	(*scheduler).trustdUpdated,        // Every control-plane node must have new Talos CAs before a worker gets them.
-	(*scheduler).kubeletsUpdated,      // Every worker must have new Kubernetes CAs before the control plane gets them.
-	(*scheduler).provenOrAlone,        // A config change must succeed on one node before several get it at once.
-	(*scheduler).canaryPassed,         // The first node of a pool must pass the canary pod's checks before a second one starts.
-	(*scheduler).controlPlaneStable,   // Control-plane nodes must go one at a time, and no node may be disrupted while the control plane is degraded.
-	(*scheduler).apiStaysUpForWorkers, // The only control-plane node must not reboot while a worker's config change is being checked.
-	(*scheduler).withinBudget,         // Workers that are unavailable for any reason count against maxUnavailableWorkers.
-	(*scheduler).gatesOpen,            // The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.
-	(*scheduler).safe,                 // All of safety.Rules must hold, which the executor checks again until the node goes down.
-	(*scheduler).snapshotTaken,        // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
+// permission lists what forbids an operation. In each list, the first precondition that blocks is reported. An
+// unavailable node skips those that its own repair would otherwise wait for.
+var permission = []precondition{
+	(*scheduler).notProhibited, // Node operations must be activated, and no mode, strategy or lock label may forbid them.
+	(*scheduler).notStopped,    // A change that has failed on one node must not reach another.
+	(*scheduler).notSuspected,  // A config change must wait until it is known whether it has caused a failure.
+	(*scheduler).connected,     // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
+	(*scheduler).cleanedUp,     // A node that an aborted operation has left cordoned must be back in service before another is drained.
+	(*scheduler).notPostponed,  // A postponed operation must wait for its retry delay.
 }
 
-// urgentPreconditions replace preconditions for urgent work. No harmful config can break any of them for good.
-var urgentPreconditions = []precondition{
+// order lists what must happen before an operation.
+var order = []precondition{
+	(*scheduler).schematicRegistered, // The schematic must be registered, or the Image Factory serves no installer for it.
+	(*scheduler).etcdUpgradable,      // All etcd members must run a patch release from which etcd can go to its next minor version.
+	(*scheduler).componentInOrder,    // Kubernetes components must be upgraded in order, within the version skew policy.
+	(*scheduler).inTurn,              // The control plane must go first, then each pool's canary node, and then the pools in order.
+	(*scheduler).gateSuspectFirst,    // A node that may have closed the gates must go back before another one reboots to do so.
+	(*scheduler).managerLast,         // The manager's node must get a change last in its pool, so that the manager can still take it back.
+	(*scheduler).trustdUpdated,       // Every control-plane node must have new Talos CAs before a worker gets them.
+	(*scheduler).kubeletsUpdated,     // Every worker must have new Kubernetes CAs before the control plane gets them.
+	(*scheduler).provenOrAlone,       // A config change must succeed on one node before several get it at once.
+	(*scheduler).canaryPassed,        // The first node of a pool must pass the canary pod's checks before a second one starts.
+}
+
+// capacity lists why the cluster cannot spare a node.
+var capacity = []precondition{
+	(*scheduler).controlPlaneStable,   // No node may be disrupted while the control plane is degraded.
+	(*scheduler).apiStaysUpForWorkers, // The only control-plane node must not reboot while a worker's config change is being checked.
+	(*scheduler).withinBudget,         // Workers that are unavailable for any reason count against maxUnavailableWorkers.
+}
+
+// urgentPermission replaces permission for urgent work. No harmful config can break any of these for good.
+var urgentPermission = []precondition{
 	(*scheduler).notProhibited,    // No mode, strategy or lock label may forbid node operations.
 	(*scheduler).repairNotStopped, // A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.
 	(*scheduler).notPostponed,     // Urgent work that had no effect must wait for its retry delay.
-	(*scheduler).urgentInTurn,     // Control-plane nodes that still serve the API must go one at a time, and before any worker reboots.
-	(*scheduler).safe,             // The cluster must not depend on the node's API server, etcd member or replicas.
+}
+
+func (s *scheduler) firstOf(preconditions []precondition, m queued) nodeops.Blocker {
+	for _, check := range preconditions {
+		if blocker := check(s, m); blocker.Blocks() {
+			return blocker
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+// request describes work that is not urgent to the admission.
+func (s *scheduler) request(m queued) admission.Request {
+	return admission.Request{
+		Permission: s.firstOf(permission, m), Order: s.firstOf(order, m), Capacity: s.firstOf(capacity, m),
+		Window: s.window(m), Gates: s.gates(m), Snapshot: blockIf(m.NeedsSnapshot(), s.Checks.Snapshot),
+	}
+}
+
+// urgentRequest describes urgent work to the admission.
+func (s *scheduler) urgentRequest(m queued) admission.Request {
+	work := m.Work()
+	servesAPI := s.Vitals.APIServers.GivenEndpointFails(s.Verdict.EndpointDown != "").ServedBy(m.Name)
+	interrupts := work.Reboots() || (!work.Light() && servesAPI)
+
+	return admission.Request{
+		Urgent: true, TakesNothing: !interrupts,
+		Permission: s.firstOf(urgentPermission, m), Order: s.urgentInTurn(m), Capacity: s.withinBudget(m),
+	}
+}
+
+// purposeOf returns why a Machine needs its work. A revert that the user has made is planned work unless it is urgent,
+// because it may come months after the change.
+func purposeOf(m queued) admission.Purpose {
+	work := m.Work()
+	leftBroken := m.Unavailable && m.State.Interrupted()
+
+	switch {
+	case work.TakesBack(), work.Reverts() && work.Urgent():
+		return admission.WayBack
+	case work.Urgent(), m.Unjoined, leftBroken:
+		return admission.Repair
+	default:
+		return admission.Planned
+	}
 }
 
 // notProhibited blocks work while a setting forbids operations on the Machine, such as a lock or the mode PlanOnly.
 func (*scheduler) notProhibited(m queued) nodeops.Blocker { return m.Settings.Prohibition }
 
-// urgentInTurn orders urgent work. It interrupts one control-plane node at a time. A worker reboots only after the
-// control plane has reverted its own change and the Kubernetes API is back.
+// urgentInTurn lets a worker reboot only after the control plane has reverted its own change and the Kubernetes API is
+// back.
 func (s *scheduler) urgentInTurn(m queued) nodeops.Blocker {
-	work := m.Work()
-	servesAPI := s.Vitals.APIServers.GivenEndpointFails(s.Verdict.EndpointDown != "").ServedBy(m.Name)
-	interrupts := work.Reboots() || (!work.Light() && servesAPI)
-
 	switch {
-	case m.ControlPlane && interrupts && s.controlPlaneRestarting != "":
-		return holdsLease(s.controlPlaneRestarting)
-	case work.Reboots() && !m.ControlPlane && s.controlPlaneReverting != "":
+	case m.ControlPlane || !m.Work().Reboots():
+		return nodeops.Blocker{}
+	case s.controlPlaneReverting != "":
 		return goesFirst(s.controlPlaneReverting)
-	case work.Reboots() && !m.ControlPlane && s.Disconnected:
-		return apiUnreachable
 	default:
-		return s.withinBudget(m)
+		return blockIf(s.Disconnected, apiUnreachable)
 	}
 }
 
@@ -98,10 +142,6 @@ var apiUnreachable = nodeops.Blocked(controlplanev1.NodesUnavailableReason, "the
 
 func goesFirst(machine string) nodeops.Blocker {
 	return nodeops.Queued("Machine %s goes first", machine)
-}
-
-func holdsLease(machine string) nodeops.Blocker {
-	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
 }
 
 // notStopped blocks work while other work of its kind has failed or is stuck, unless it removes a harmful config.
@@ -172,12 +212,8 @@ func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// inWindow blocks work outside the maintenance windows of its pool, except on a node that serves nothing anyway.
-func (s *scheduler) inWindow(m queued) nodeops.Blocker {
-	if leftBroken := m.Unavailable && m.State.Interrupted(); m.Unjoined || leftBroken {
-		return nodeops.Blocker{}
-	}
-
+// window blocks outside the maintenance windows of the Machine's pool.
+func (s *scheduler) window(m queued) nodeops.Blocker {
 	blocker, known := s.windows[m.Settings.Pool]
 	if !known {
 		blocker = CheckWindows(m.Settings.Windows, s.Now)
@@ -257,6 +293,14 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	}
 }
 
+func (s *scheduler) gateSuspectFirst(m queued) nodeops.Blocker {
+	if s.gateSuspect != "" && m.Work().TakesBack() && m.Work().Reboots() && !m.Unavailable && !s.mayReopenGates(m) {
+		return goesFirst(s.gateSuspect)
+	}
+
+	return nodeops.Blocker{}
+}
+
 // managerLast makes the node that runs Ichor's manager wait while another node of its pool is getting the same change.
 // If the change is harmful, the manager can then still take it back. A repair or a take-back does not wait.
 func (s *scheduler) managerLast(m queued) nodeops.Blocker {
@@ -294,14 +338,11 @@ func (s *scheduler) runsCanary(m queued) bool {
 	return !m.Deleting && !s.proofs[m.Proof(m.Work().Signature)] && s.Verdict.RunsCanary(m.Settings.Canary, m.Work())
 }
 
-// controlPlaneStable lets one control-plane node work at a time, and blocks disruptions while one is down. Unavailable
-// nodes may still be repaired.
+// controlPlaneStable blocks disruptions while a control-plane node is down. Unavailable nodes may still be repaired.
 func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	rebootsOrUpgrades := m.Work().Reboots() || m.Work().Component != ""
 
 	switch {
-	case m.ControlPlane && s.leasedControlPlane != "":
-		return holdsLease(s.leasedControlPlane)
 	case m.Unavailable || m.Work().Light():
 		return nodeops.Blocker{}
 	case s.controlPlaneDown != "":
@@ -325,7 +366,7 @@ func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 	case m.ControlPlane && s.leasedForConfig != "":
 		return goesFirst(s.leasedForConfig)
 	case rebooting && m.Work().Kind == nodeops.KindConfig:
-		return holdsLease(s.soleControlPlane.Name)
+		return nodeops.Queued("control-plane Machine %s holds the disruption lease", s.soleControlPlane.Name)
 	default:
 		return nodeops.Blocker{}
 	}
@@ -350,11 +391,10 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	})
 }
 
-// gatesOpen blocks work while a gate is closed, unless the node serves nothing or the work may be what opens the gate.
-func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
-	servesNothing := m.NodeDown || m.Unjoined
+// gates blocks work while a gate is closed, unless the node is down or the work may be what opens the gate.
+func (s *scheduler) gates(m queued) nodeops.Blocker {
 	mayRepairWithoutReboot := (m.Unavailable || m.Work().Reverts()) && !m.Work().Reboots()
-	exempt := servesNothing || mayRepairWithoutReboot || s.mayReopenGates(m) || s.completesCASwitch(m)
+	exempt := m.NodeDown || mayRepairWithoutReboot || s.mayReopenGates(m) || s.completesCASwitch(m)
 
 	return blockIf(!exempt, s.Checks.Gates)
 }
@@ -368,19 +408,6 @@ func (s *scheduler) mayReopenGates(m queued) bool {
 // AwaitsOpenGates reports whether the gates have yet to be seen open after the latest config change of any node.
 func (c *Input) AwaitsOpenGates() bool {
 	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.ConfigChangedAt.After(c.GatesOpenAt) })
-}
-
-// safe applies safety.Rules. Without Checks.Safety, nothing is known to be safe.
-func (s *scheduler) safe(m queued) nodeops.Blocker {
-	if s.Checks.Safety == nil {
-		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "Ichor has not checked the safety rules")
-	}
-
-	return s.Checks.Safety(m.Machine, s.disrupted)
-}
-
-func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
-	return blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
 }
 
 // tierAfterWorkers is the control plane's tier while the Kubernetes CA is rotated.

@@ -256,3 +256,17 @@ func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
 		})
 	}
 }
+
+func TestWindowAndGatesHoldNoTakeBack(t *testing.T) {
+	needs := func(purpose nodeops.Purpose) func(*fleet) {
+		return func(f *fleet) { f.onlyConfig("a1", purpose, nodeops.ImpactReboot) }
+	}
+
+	grants{
+		"an update waits":     {given: needs(nodeops.PurposeUpdate), message: "window"},
+		"a take-back goes on": {given: needs(nodeops.PurposeTakeBack), granted: []string{"a1"}},
+	}.check(t, func(f *fleet) {
+		f.Checks.Gates = blocked
+		f.Get("a1").Settings.Windows = []controlplanev1.MaintenanceWindow{{Name: "leap-day", Cron: "0 0 29 2 *", DurationMinutes: 1}}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 )
 
 // awaitsDrain reports whether a Machine is still to be drained in a rollout that is not stopped.
@@ -16,7 +17,7 @@ func (s *scheduler) awaitsDrain(m queued) bool {
 	case m.State.Running():
 		return m.State.Record.Step.BeforeDrain()
 	default:
-		return !s.notProhibited(m).Blocks() && !s.inWindow(m).Blocks()
+		return !s.notProhibited(m).Blocks() && (purposeOf(m) != admission.Planned || !s.window(m).Blocks())
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -39,7 +40,7 @@ type Input struct {
 
 // Decision is what to change, by the objects' names.
 type Decision struct {
-	// Waits is true if an upgrade, if there is one, waits for a maintenance window, a gate or the user.
+	// Waits is true if an upgrade, if there is one, waits for the user, or for what holds planned work.
 	Waits bool
 
 	// Skip is true for the MachineSets that are to skip SkippedChecks from now on, and false for those that are to stop that.
@@ -109,18 +110,19 @@ func (in *Input) skipsEnough(checks string) bool {
 	return skips(clusterv1.MachineSetPreflightCheckAll) || (skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && passesVersionSkew)
 }
 
-// waits reports whether a Kubernetes upgrade would make no progress now: a window or a gate is closed, or the rollout
+// waits reports whether a Kubernetes upgrade would make no progress now: something holds planned work, or the rollout
 // is stopped. It is false for a control plane without Machines, which has nothing to upgrade.
 func (in *Input) waits() bool {
 	closed := schedule.CheckWindows(in.ControlPlane.Spec.NodeOperations.Windows, in.Now).Blocks()
-	nodeWaits := slices.ContainsFunc(in.Nodes, func(row schedule.Row) bool {
-		// A gate may be closed because of the very worker that needs a replacement.
-		return row.Reason == controlplanev1.OutsideWindowReason || row.Reason == controlplanev1.GateClosedReason
-	})
+	rolloutWaits := reasons.Of(in.ControlPlane.Status.Plan.Reason).HoldsPlanned
+
+	// A gate may be closed because of the very worker that needs a replacement.
+	nodeWaits := slices.ContainsFunc(in.Nodes, func(row schedule.Row) bool { return reasons.Of(row.Reason).HoldsPlanned })
+
 	rolledOut := meta.FindStatusCondition(in.ControlPlane.Status.Conditions, controlplanev1.RolledOutCondition)
 	stopped := rolledOut != nil && rolledOut.Reason == controlplanev1.RolloutStoppedReason
 
-	return in.running() != "" && (closed || nodeWaits || stopped)
+	return in.running() != "" && (closed || rolloutWaits || nodeWaits || stopped)
 }
 
 // running returns the oldest Kubernetes version of the control plane, or "".

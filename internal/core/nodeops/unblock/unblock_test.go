@@ -80,6 +80,10 @@ func gateClosed(in *unblock.Input) {
 	in.Nodes = []schedule.Row{{Blocker: nodeops.Blocker{Reason: controlplanev1.GateClosedReason}}}
 }
 
+func rolloutAwaits(reason string) edit {
+	return func(in *unblock.Input) { in.ControlPlane.Status.Plan.Reason = reason }
+}
+
 func onDelete(in *unblock.Input) {
 	in.Deployments[0].Spec.Rollout.Strategy.Type = clusterv1.OnDeleteMachineDeploymentStrategyType
 }
@@ -125,6 +129,8 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 	}{
 		"the window is closed":           {skip: old},
 		"the rollout waits for the user": {edits: []edit{noWindows, stopped}, skip: old},
+		"the snapshot fails":             {edits: []edit{noWindows, rolloutAwaits(controlplanev1.PlanSnapshotBeforeRolloutReason)}, skip: old},
+		"a removed API is in use":        {edits: []edit{noWindows, rolloutAwaits(controlplanev1.PlanWaitingForTemplateReason)}, skip: old},
 		"a gate is closed":               {edits: []edit{noWindows, gateClosed}, skip: old},
 		"already released":               {edits: []edit{ichorSkips}},
 		"the upgrade runs":               {edits: []edit{noWindows}},
