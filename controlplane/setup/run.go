@@ -27,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/replacements"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/rolledout"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
@@ -214,8 +215,13 @@ func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache,
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 	}
 
+	guards := &replacements.Reconciler{
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Clusters: clusters, Recorder: deletions.Recorder, Clock: clock.RealClock{},
+		WatchFilter: options.WatchFilter, PollInterval: options.PollInterval,
+	}
+
 	status := &talosstorage.Reconciler{Client: mgr.GetClient(), Clusters: clusters, WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval}
 	concurrency := fairqueue.Options(options.Concurrency)
 
-	return errors.Join(deletions.SetupWithManager(mgr, concurrency), status.SetupWithManager(mgr, concurrency))
+	return errors.Join(deletions.SetupWithManager(mgr, concurrency), guards.SetupWithManager(mgr, concurrency), status.SetupWithManager(mgr, concurrency))
 }
