@@ -216,7 +216,7 @@ func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache,
 	}
 
 	guards := &replacements.Reconciler{
-		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Clusters: clusters, Recorder: deletions.Recorder, Clock: clock.RealClock{},
+		Client: mgr.GetClient(), Clusters: clusters, Recorder: deletions.Recorder, Clock: clock.RealClock{},
 		WatchFilter: options.WatchFilter, PollInterval: options.PollInterval,
 	}
 

@@ -48,6 +48,7 @@ rules:
   resources:
   - talosclusterconfigs
   - talosconfigpatches
+  - talosconfigtemplates
   - talosstorages
   verbs:
   - list
@@ -70,12 +71,6 @@ rules:
   - list
   - patch
   - watch
-- apiGroups:
-  - bootstrap.ichor.maesh.dev
-  resources:
-  - talosconfigtemplates
-  verbs:
-  - get
 - apiGroups:
   - cluster.x-k8s.io
   resources:

@@ -33,18 +33,17 @@ import (
 
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedeployments;machinehealthchecks,verbs=list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinesets,verbs=list;watch;patch
-// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigtemplates,verbs=get
+// +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigtemplates,verbs=list;watch
 
 // coalesce merges a burst of changes to Machines into one reconcile, which reads them all.
 const coalesce = 250 * time.Millisecond
 
 // Reconciler guards the workers of a Cluster.
 type Reconciler struct {
-	Client    client.Client
-	APIReader client.Reader
-	Clusters  workload.Clients
-	Recorder  events.EventRecorder
-	Clock     clock.PassiveClock
+	Client   client.Client
+	Clusters workload.Clients
+	Recorder events.EventRecorder
+	Clock    clock.PassiveClock
 
 	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to reconcile. Empty: all.
 	WatchFilter string
@@ -66,6 +65,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	return ctrl.NewControllerManagedBy(mgr).Named("replacements").WithOptions(retry.Within(r.PollInterval, mgr, options)).
 		For(&clusterv1.Cluster{}, edited).
 		Watches(&controlplanev1.TalosControlPlane{}, ownCluster, builder.WithPredicates(objects.Updated(specChanged))).
+		Watches(&bootstrapv1.TalosConfigTemplate{}, ownCluster, edited).
 		Watches(&clusterv1.MachineSet{}, coalesced, edited).
 		Watches(&clusterv1.Machine{}, coalesced, builder.WithPredicates(objects.Updated(machineChanged))).
 		Complete(r)

@@ -4,6 +4,7 @@ package replacements
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// observe reads the caches. The workload cluster and the templates are read only if a deletion is wanted.
+// observe reads the caches. The workload cluster is read only if a deletion is wanted.
 func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*replacement.Input, error) {
 	key := client.ObjectKeyFromObject(cluster)
 
@@ -60,17 +61,14 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	// A fixed order keeps the choice between two MachineSets stable.
 	slices.SortFunc(sets.Items, func(a, b clusterv1.MachineSet) int { return strings.Compare(a.Name, b.Name) })
 
-	updates := &updateReader{
-		cached: r.Client, live: r.APIReader, tcp: tcp, templates: map[string]*bootstrapv1.TalosConfigTemplate{},
-		plan: sync.OnceValues(func() (schedule.Plan, error) { return disruption.ReadPlan(ctx, r.Client, cluster) }),
-	}
+	plan := sync.OnceValues(func() (schedule.Plan, error) { return disruption.ReadPlan(ctx, r.Client, cluster) })
 
 	input.ControlPlane = tcp
 	input.Deployments = deployments.Items
 	input.Sets = sets.Items
 	input.Storage = func(m *clusterv1.Machine, leaving []string) storage.Verdict { return forecast.Delete(ctx, m, leaving) }
 	input.RunsInPlace = func(m *clusterv1.Machine, set *clusterv1.MachineSet) bool {
-		runs, err := updates.runsInPlace(ctx, m, set)
+		runs, err := r.runsInPlace(ctx, tcp, plan, m, set)
 		if err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether a change needs a reset; keeping the host", "Machine", m.Name)
 		}
@@ -81,43 +79,29 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	return input, nil
 }
 
-// updateReader reads what the runtime extension would be asked about.
-type updateReader struct {
-	cached, live client.Reader
-
-	tcp       *controlplanev1.TalosControlPlane
-	plan      func() (schedule.Plan, error)
-	templates map[string]*bootstrapv1.TalosConfigTemplate
-}
-
 // runsInPlace reports whether the runtime extension would accept the update of a Machine to a MachineSet's template.
-func (u *updateReader) runsInPlace(ctx context.Context, m *clusterv1.Machine, set *clusterv1.MachineSet) (bool, error) {
+func (r *Reconciler) runsInPlace(
+	ctx context.Context, tcp *controlplanev1.TalosControlPlane, readPlan func() (schedule.Plan, error), m *clusterv1.Machine, set *clusterv1.MachineSet,
+) (bool, error) {
 	ref := set.Spec.Template.Spec.Bootstrap.ConfigRef
 	if ref.APIGroup != bootstrapv1.GroupVersion.Group {
 		return false, nil
 	}
 
 	config := &bootstrapv1.TalosConfig{}
-	if err := u.cached.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Spec.Bootstrap.ConfigRef.Name}, config); err != nil {
-		return false, err
-	}
+	template := &bootstrapv1.TalosConfigTemplate{}
+	plan, planErr := readPlan()
 
-	template, known := u.templates[ref.Name]
-	if !known {
-		template = &bootstrapv1.TalosConfigTemplate{}
-		if err := u.live.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: ref.Name}, template); err != nil {
-			return false, err
-		}
-
-		u.templates[ref.Name] = template
-	}
-
-	plan, err := u.plan()
+	err := errors.Join(
+		r.Client.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Spec.Bootstrap.ConfigRef.Name}, config),
+		r.Client.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: ref.Name}, template),
+		planErr,
+	)
 	if err != nil {
 		return false, err
 	}
 
-	return inplace.Accepts(u.tcp, inplace.Update{
+	return inplace.Accepts(tcp, inplace.Update{
 		Current: &config.Spec, Desired: &template.Spec.Template.Spec, Labels: set.Spec.Template.Labels,
 		Workers: inplace.WorkersOf([]*clusterv1.Machine{m}, plan),
 	}), nil

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -190,7 +191,7 @@ func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 		e.must(e.longhorn.Create(e.Ctx, volume("lost-cache", w[1])), e.longhorn.SetSetting(e.Ctx, model.SettingReplenishmentWait, "0"))
 		e.Power(w[1], "Off")
 		e.must(e.longhorn.SetReady(e.Ctx, w[1], corev1.ConditionUnknown))
-		e.evacuation(w[1], "False EvacuationBlocked: 1 volume blocks .*claim default/lost-cache .*accept-data-loss")
+		e.condition(&clusterv1.Machine{}, w[1], controlplanev1.MachineDeletionAllowedCondition, "False EvacuationBlocked: 1 volume blocks .*claim default/lost-cache .*accept-data-loss")
 		e.Annotate(&clusterv1.Machine{}, w[1], bootstrapv1.AcceptDataLossAnnotation, "lost-cache")
 		e.gone(w[1])
 		e.Expect(e.longhorn.Node(w[1])).To(HaveField("Spec.AllowScheduling", false))
