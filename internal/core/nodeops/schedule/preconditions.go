@@ -77,12 +77,20 @@ func (s *scheduler) firstOf(preconditions []precondition, m queued) nodeops.Bloc
 	return nodeops.Blocker{}
 }
 
-// request describes work that is not urgent to the admission.
+// request describes work that is not urgent to the admission. Work that is forbidden has no place in the order.
 func (s *scheduler) request(m queued) admission.Request {
-	return admission.Request{
-		Permission: s.firstOf(permission, m), Order: s.firstOf(order, m), Capacity: s.firstOf(capacity, m),
-		Window: s.window(m), Gates: s.gates(m), Snapshot: blockIf(m.NeedsSnapshot(), s.Checks.Snapshot),
+	request := admission.Request{Permission: s.firstOf(permission, m)}
+	if request.Permission.Blocks() {
+		return request
 	}
+
+	request.Window = s.window(m)
+	request.Order = s.firstOf(order, m)
+	request.Capacity = s.firstOf(capacity, m)
+	request.Gates = s.gates(m)
+	request.Snapshot = blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
+
+	return request
 }
 
 // urgentRequest describes urgent work to the admission.

@@ -270,3 +270,9 @@ func TestWindowAndGatesHoldNoTakeBack(t *testing.T) {
 		f.Get("a1").Settings.Windows = []controlplanev1.MaintenanceWindow{{Name: "leap-day", Cron: "0 0 29 2 *", DurationMinutes: 1}}
 	})
 }
+
+func TestLockIsReportedWhenNoOtherMachineHasWork(t *testing.T) {
+	lock := func(f *fleet) { f.Get("a1").Settings.Prohibition = blocked }
+
+	grants{"a1 is locked": {given: lock, message: blockerMessage}}.check(t, func(f *fleet) { f.onlyNeeds("a1", lightChange) })
+}
