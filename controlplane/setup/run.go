@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/cluster-api/controllers/remote"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -89,7 +90,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		return err
 	}
 
-	if err := errors.Join(addStorageReconcilers(mgr, clusters, options), addHolding(mgr, clusters, options)); err != nil {
+	if err := errors.Join(addStorageReconcilers(mgr, metadata, clusters, options), addHolding(mgr, clusters, options)); err != nil {
 		return err
 	}
 
@@ -208,10 +209,16 @@ func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) e
 // longhornCacheIdle is how long a cluster's Longhorn objects stay cached after their last use.
 const longhornCacheIdle = 10 * time.Minute
 
-func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache, options *Options) error {
+func addStorageReconcilers(mgr ctrl.Manager, metadata client.Reader, clusters clustercache.ClusterCache, options *Options) error {
+	recorder := launch.Recorder(mgr, managerName)
+	peers := evacuation.Peers{
+		Metadata: metadata, Secrets: clustersecrets.New(mgr.GetClient(), mgr.GetAPIReader(), metadata, recorder, clock.RealClock{}),
+		Talos: talos.NewPool(talos.Options{}),
+	}
+
 	deletions := &evacuation.Reconciler{
 		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), ClusterCache: clusters,
-		Recorder: launch.Recorder(mgr, managerName), Clock: clock.RealClock{},
+		Recorder: recorder, Clock: clock.RealClock{}, Peers: peers,
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 	}
 
@@ -223,5 +230,7 @@ func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache,
 	status := &talosstorage.Reconciler{Client: mgr.GetClient(), Clusters: clusters, WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval}
 	concurrency := fairqueue.Options(options.Concurrency)
 
-	return errors.Join(deletions.SetupWithManager(mgr, concurrency), guards.SetupWithManager(mgr, concurrency), status.SetupWithManager(mgr, concurrency))
+	return errors.Join(
+		mgr.Add(peers.Talos), deletions.SetupWithManager(mgr, concurrency), guards.SetupWithManager(mgr, concurrency), status.SetupWithManager(mgr, concurrency),
+	)
 }

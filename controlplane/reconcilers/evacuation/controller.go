@@ -31,6 +31,7 @@ type Reconciler struct {
 	ClusterCache clustercache.ClusterCache
 	Recorder     events.EventRecorder
 	Clock        clock.PassiveClock
+	Peers        Peers
 
 	// WatchFilter is the value of the watch-filter label of the Clusters to reconcile; see selects. Empty selects all.
 	WatchFilter string
@@ -75,6 +76,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if err := r.Client.Get(ctx, request.NamespacedName, cluster); err != nil {
 		r.memos.Delete(request.NamespacedName)
 		r.evacuating.Delete(request.NamespacedName)
+		r.Peers.Talos.Forget(request.NamespacedName)
 		recordEvacuations(request.NamespacedName, nil)
 
 		return ctrl.Result{}, client.IgnoreNotFound(err)

@@ -28,6 +28,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
@@ -67,6 +68,7 @@ func reconcilerForClusterWatchedBy(clusterFilter string, objects ...client.Objec
 	c := newClient(append(objects, cluster)...)
 
 	return &Reconciler{
+		Peers:  Peers{Talos: talos.NewPool(talos.Options{})},
 		Client: c, APIReader: c, ClusterCache: clustercache.NewFakeEmptyClusterCache(), Recorder: events.NewFakeRecorder(9), Clock: clock.RealClock{},
 		WatchFilter: thisManager, HealthInterval: time.Hour, PollInterval: time.Minute,
 	}

@@ -94,7 +94,7 @@ func (r *Reconciler) plan(
 		p.state = state
 		p.checked = now.Add(-state.Age())
 
-		cluster := seen.enforced.Cluster(checks.Inputs{Longhorn: state, Source: reader.Source(ctx), Now: now})
+		cluster := seen.enforced.Cluster(checks.Inputs{Longhorn: state, Source: reader.Source(ctx), Now: now, RollCall: r.rollCall(ctx, seen.cluster)})
 		for i, identity := range identities {
 			deletions[i].Request.Node = identity.Find(cluster.Nodes)
 		}

@@ -212,7 +212,7 @@ func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []stri
 		return nil, "it is not erased, because its TalosHost cannot be read", 0
 	}
 
-	obstacle, age := resetguard.ObstacleOfNode(ctx, w.client, w.live, w.cluster, m.NodeName)
+	obstacle, age := resetguard.ObstacleOfNode(ctx, w.client, w.live, w.nodes, w.cluster, m.NodeName)
 	if obstacle != "" {
 		return nil, "it is not erased: " + obstacle, 0
 	}

@@ -37,6 +37,7 @@ type nodes interface {
 	EtcdQuota(ctx context.Context, machine string) (int64, error)
 	Defragment(ctx context.Context, machine string, checked time.Time) error
 	DisarmAlarms(ctx context.Context, machine string, checked time.Time) error
+	Silent(ctx context.Context, nodes []string) []string
 	ShutDown(ctx context.Context, machine string, checked time.Time) error
 	ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error
 }

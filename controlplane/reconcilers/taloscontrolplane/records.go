@@ -187,7 +187,7 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 		retained := release.Policy == infrastructurev1.ReleaseRetain || (record.Adopted && release.Policy != infrastructurev1.ReleaseReset)
 
 		if !retained {
-			obstacle, age := resetguard.Obstacle(ctx, r.client, r.live, seen.cluster, m.object, "")
+			obstacle, age := resetguard.Obstacle(ctx, r.client, r.live, seen.nodes, seen.cluster, m.object, "")
 			if obstacle != "" {
 				return fmt.Errorf("reset TalosHost %s: %s", name, obstacle)
 			}

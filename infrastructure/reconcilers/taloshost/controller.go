@@ -139,11 +139,15 @@ func (r *Reconciler) decide(ctx context.Context, s *scope) (_ hosts.Decision, er
 	if hosts.Next(s.Snapshot).Call == hosts.Reset {
 		var age time.Duration
 
-		s.DataAtRisk, age = resetguard.Obstacle(ctx, r.APIReader, r.APIReader, s.cluster, s.machine, s.Node.NodeName)
+		s.DataAtRisk, age = resetguard.Obstacle(ctx, r.APIReader, r.APIReader, peers{r.prober(), s}, s.cluster, s.machine, s.Node.NodeName)
 		s.checked = r.Clock.Now().Add(-age)
 	}
 
 	return hosts.Next(s.Snapshot), err
+}
+
+func (r *Reconciler) prober() prober {
+	return prober{client: r.Client, live: r.APIReader, talos: r.Talos, clock: r.Clock, bundles: r.bundles}
 }
 
 // observeHost probes the host. An unreachable host is data, not an error.
@@ -156,7 +160,7 @@ func (r *Reconciler) observeHost(ctx context.Context, s *scope) (err error) {
 	s.Name = s.host.Name
 	s.Spec = s.host.Spec
 	s.Timing = r.Timing
-	s.Node, s.nodes = prober{client: r.Client, live: r.APIReader, talos: r.Talos, clock: r.Clock, bundles: r.bundles}.probe(ctx, s)
+	s.Node, s.nodes = r.prober().probe(ctx, s)
 
 	if s.UnreachableSinceRelease() {
 		if s.HasSpare, err = hasSpare(ctx, r.Client, s); err != nil {

@@ -232,6 +232,15 @@ func (p prober) probeMember(ctx context.Context, s *scope) (hosts.Node, *talos.N
 }
 
 func (p prober) connect(ctx context.Context, s *scope, machine talos.Machine) (*talos.Nodes, error) {
+	others, err := p.otherControlPlanes(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
+	return p.connectTo(ctx, s, append(others, machine))
+}
+
+func (p prober) connectTo(ctx context.Context, s *scope, machines []talos.Machine) (*talos.Nodes, error) {
 	secret := &corev1.Secret{}
 	if err := p.client.Get(ctx, s.key(secrets.BundleName(s.cluster.Name)), secret); err != nil {
 		return nil, err
@@ -239,15 +248,14 @@ func (p prober) connect(ctx context.Context, s *scope, machine talos.Machine) (*
 
 	bundle, bundleErr := p.bundle(secret)
 	rotation, err := secrets.CARotationOf(secret)
-	others, listErr := p.otherControlPlanes(ctx, s)
 
-	if err := cmp.Or(bundleErr, err, listErr); err != nil {
+	if err := cmp.Or(bundleErr, err); err != nil {
 		return nil, err
 	}
 
 	readers := talos.Readers{Objects: p.client, Metadata: p.live, Live: p.live}
 
-	return p.talos.Connect(ctx, readers, s.cluster, bundle, rotation, append(others, machine))
+	return p.talos.Connect(ctx, readers, s.cluster, bundle, rotation, machines)
 }
 
 // otherControlPlanes returns the other control-plane Machines, whose certificates a Talos endpoint may present.

@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // Machine holds the Cluster API state needed to reach and identify a node.
@@ -40,6 +41,9 @@ type Machine struct {
 
 	// ControlPlane is set for control-plane Machines.
 	ControlPlane bool
+
+	// OtherProvider is set if another provider has bootstrapped the Machine, which may then not run Talos.
+	OtherProvider bool
 }
 
 // MachineOf converts a Cluster API Machine. The caller sets Recorded.
@@ -47,6 +51,7 @@ func MachineOf(machine *clusterv1.Machine) Machine {
 	m := Machine{
 		Name: machine.Name, Addresses: machine.Status.Addresses, NodeName: machine.Status.NodeRef.Name,
 		ControlPlane: util.IsControlPlaneMachine(machine), LastKnown: machine.Annotations[controlplanev1.LastKnownNodeAnnotation],
+		OtherProvider: !nodeops.Covers(machine),
 	}
 
 	if machine.Status.NodeInfo != nil {

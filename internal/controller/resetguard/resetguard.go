@@ -31,15 +31,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
+// Peers reaches the Talos API of a cluster's nodes.
+type Peers interface {
+	// Silent returns those of the Kubernetes nodes that do not respond.
+	Silent(ctx context.Context, nodes []string) []string
+}
+
 // Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host
 // reports for its Node, if that is known. The storage is read live, and age is how old that state is on return.
-func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string,
+func Obstacle(ctx context.Context, cached, live client.Reader, peers Peers, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string,
 ) (obstacle string, age time.Duration) {
 	if cluster == nil || cluster.Name == "" || !cluster.DeletionTimestamp.IsZero() {
 		return "", 0
 	}
 
-	r := reset{cluster: cluster, machine: machine}
+	r := reset{cluster: cluster, machine: machine, rollCall: func(nodes []string) []string { return peers.Silent(ctx, nodes) }}
 	if err := r.read(ctx, cached, live); err != nil {
 		return "failed to check its volumes: " + err.Error(), 0
 	}
@@ -66,14 +72,14 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 }
 
 // ObstacleOfNode is Obstacle for a node whose Machine is gone. It may have had data, so unreadable storage blocks it.
-func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
+func ObstacleOfNode(ctx context.Context, cached, live client.Reader, peers Peers, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
 	machine := &clusterv1.Machine{}
 	machine.Namespace = cluster.Namespace
 	machine.Spec.ClusterName = cluster.Name
 	machine.Status.NodeRef.Name = nodeName
 	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}} // This marks the node as having had data.
 
-	return Obstacle(ctx, cached, live, cluster, machine, nodeName)
+	return Obstacle(ctx, cached, live, peers, cluster, machine, nodeName)
 }
 
 // reset holds the objects of the management cluster that one reset depends on.
@@ -81,6 +87,7 @@ type reset struct {
 	cluster  *clusterv1.Cluster
 	machine  *clusterv1.Machine
 	identity nodelookup.Identity
+	rollCall storage.RollCall
 
 	// controlPlane is empty without a TalosControlPlane, and governing is nil if no TalosStorage governs the Machine.
 	controlPlane *controlplanev1.TalosControlPlane
@@ -145,7 +152,7 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 		state = longhorn.NotInstalled()
 	}
 
-	cluster := checks.Enforced(r.controlPlane).Cluster(checks.Inputs{Longhorn: state, Source: source, Now: time.Now()})
+	cluster := checks.Enforced(r.controlPlane).Cluster(checks.Inputs{Longhorn: state, Source: source, Now: time.Now(), RollCall: r.rollCall})
 	guards := cluster.Guards(policy)
 
 	switch {

@@ -5,6 +5,8 @@ package storage
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -12,6 +14,9 @@ import (
 type System interface {
 	// HoldsData reports whether the system keeps data on the node. It is true if that is unknown.
 	HoldsData(node string) bool
+
+	// Peers names the nodes whose copies a verdict on the request may count. Confirmed queries them.
+	Peers(Request) []string
 
 	// Guards reports whether the system has a say in deletions and resets under a policy.
 	Guards(Policy) bool
@@ -35,6 +40,11 @@ type Systems []System
 // HoldsData implements System.
 func (s Systems) HoldsData(node string) bool {
 	return slices.ContainsFunc(s, func(system System) bool { return system.HoldsData(node) })
+}
+
+// Peers implements System.
+func (s Systems) Peers(request Request) []string {
+	return xslices.FlatMap(s, func(system System) []string { return system.Peers(request) })
 }
 
 // Guards implements System.

@@ -30,6 +30,7 @@ func (c *Cluster) ProtectMachines(api client.Client) {
 		reconciler := &evacuation.Reconciler{
 			Client: api, APIReader: c.withDelayedReads(api), ClusterCache: c.Network, Recorder: c.Audit,
 			Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval,
+			Peers: evacuation.Peers{Metadata: mgr.GetCache(), Secrets: c.Keeper(), Talos: pool},
 		}
 
 		return errors.Join(c.nodeOperations(ctx, mgr, pool), reconciler.SetupWithManager(mgr, controller.Options{}))

@@ -68,7 +68,10 @@ func (r *Safety) readStorage(ctx context.Context, s *Scope, reading *safety.Read
 		err = errUnreachable
 	}
 
-	r.Storage = checks.Enforced(s.TCP).Open(checks.Inputs{Longhorn: r.Longhorn, Source: s.storage().Source(ctx), Now: s.Clock.Now()})
+	r.Storage = checks.Enforced(s.TCP).Open(checks.Inputs{
+		Longhorn: r.Longhorn, Source: s.storage().Source(ctx), Now: s.Clock.Now(),
+		RollCall: func(nodes []string) []string { return s.Talos.Silent(ctx, nodes) },
+	})
 
 	return err
 }

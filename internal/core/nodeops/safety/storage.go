@@ -63,7 +63,7 @@ func (d Disruption) checkStorageServes() nodeops.Blocker {
 
 	for _, system := range d.Storage {
 		verdict := system.Repair(d.Request)
-		unreadable := verdict.Result == storage.ResultUnknown && !verdict.Has(storage.ReasonDataIncomplete)
+		unreadable := verdict.Result == storage.ResultUnknown && !verdict.Has(storage.ReasonDataIncomplete, storage.ReasonReplicaNodeNotReady)
 		excused := unreadable && d.restoresAPI()
 
 		if !verdict.OK() && !excused {

@@ -68,6 +68,25 @@ func (s *System) HoldsData(node string) bool {
 	return err != nil || slices.ContainsFunc(clusters, func(c *cluster) bool { return len(c.on(node)) > 0 })
 }
 
+// Peers names the nodes that run a daemon of a Ceph cluster in which the node has one.
+func (s *System) Peers(request storage.Request) (nodes []string) {
+	clusters, _ := s.clusters() // After an error, no verdict is ok.
+
+	for _, c := range clusters {
+		if len(c.on(request.Node)) == 0 {
+			continue
+		}
+
+		for _, d := range c.daemons {
+			if d.ready {
+				nodes = append(nodes, d.node)
+			}
+		}
+	}
+
+	return nodes
+}
+
 // Guards is always true.
 func (*System) Guards(storage.Policy) bool { return true }
 

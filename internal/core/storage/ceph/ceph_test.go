@@ -244,3 +244,30 @@ func TestWarningNamesTheClaimsOnCeph(t *testing.T) {
 	check.Contains(t, message, "namespace rook-ceph (claims: default/db)")
 	check.EqualIn(t, "commands", 0, f.commands)
 }
+
+// Ceph and Rook still report node-3 as healthy, but it does not respond. Node 4 has no daemon.
+func TestVerdictCountsOnlyDaemonsWhoseNodesRespond(t *testing.T) {
+	var queried []string
+
+	confirmed := func(question func(storage.System, storage.Request) storage.Verdict) func(storage.System, storage.Request) storage.Verdict {
+		return func(system storage.System, request storage.Request) storage.Verdict {
+			return question(storage.Confirmed{System: system, RollCall: func(nodes []string) []string {
+				queried = append(queried, strings.Join(nodes, " "))
+
+				return []string{"node-3"}
+			}}, request)
+		}
+	}
+
+	cases{
+		"a node with an OSD":     {recording: "healthy", node: "node-0", want: unknown, message: "needs its copies on node-3"},
+		"a node without daemons": {recording: "healthy", node: "node-4", want: allowed},
+	}.run(t, confirmed(storage.System.Reboot))
+	check.Equal(t, []string{"node-1 node-2 node-3"}, queried)
+
+	// With osd.3 down, Ceph has refused to stop osd.0.
+	refused := answers("osd ok-to-stop 0 3", replay(t, "osd-down").answers["osd ok-to-stop 0"])
+	cases{
+		"a repair": {recording: "healthy", node: "node-0", given: given{refused}, want: unknown, message: "needs its copies on node-3"},
+	}.run(t, confirmed(storage.System.Repair))
+}

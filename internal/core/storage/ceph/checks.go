@@ -208,10 +208,15 @@ func (q *query) rebalanced() *obstacle {
 		"waiting until all placement groups are active+clean and none is remapped, as Rook does. If ceph status shows no progress, add OSDs or mark them in")
 }
 
+// mayStop blocks if placement groups would become inactive without the OSDs of this and other disrupted nodes.
 func (q *query) mayStop() *obstacle {
 	running := q.runningOSDs()
 	if len(running) == 0 {
 		return nil
+	}
+
+	for _, node := range q.request.Disrupted {
+		running = append(running, names(q.on(node), func(d daemon) bool { return !d.monitor && q.up(d) && !slices.Contains(running, d.name) })...)
 	}
 
 	if ok, problem := q.agrees("ok-to-stop", running); ok || problem != nil {

@@ -39,6 +39,9 @@ type Inputs struct {
 
 	Source storage.Source
 	Now    time.Time
+
+	// RollCall confirms the copies that a verdict counts. Only a caller that disrupts nothing may leave it nil.
+	RollCall storage.RollCall
 }
 
 func (in Inputs) longhorn() *longhorn.State {
@@ -120,7 +123,13 @@ func inMode(tcp *controlplanev1.TalosControlPlane, mode controlplanev1.StorageCh
 
 // Open returns the systems for one decision. They read the cluster when they are first asked.
 func (l List) Open(in Inputs) storage.Systems {
-	return xslices.Map(l, func(c Check) storage.System { return c.open(in) })
+	if in.RollCall == nil {
+		return xslices.Map(l, func(c Check) storage.System { return c.open(in) })
+	}
+
+	once := in.RollCall.Once()
+
+	return xslices.Map(l, func(c Check) storage.System { return storage.Confirmed{System: c.open(in), RollCall: once} })
 }
 
 // Cluster is Open for deletions and resets, which also need the cluster's Nodes.

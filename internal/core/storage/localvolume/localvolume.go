@@ -49,6 +49,9 @@ func (s *System) HoldsData(node string) bool {
 	return err != nil || len(found.on(node)) > 0
 }
 
+// Peers is empty, because a local volume has no copy.
+func (*System) Peers(storage.Request) []string { return nil }
+
 // Guards is always true.
 func (*System) Guards(storage.Policy) bool { return true }
 

@@ -46,6 +46,9 @@ func (Pooled) Delete(request storage.Request) storage.Verdict { return storage.P
 // Erase is always ok.
 func (Pooled) Erase(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
 
+// Peers is empty, because Ichor cannot see where the replicas are.
+func (Pooled) Peers(storage.Request) []string { return nil }
+
 // Guards is false, because the check holds only reboots.
 func (Pooled) Guards(storage.Policy) bool { return false }
 
