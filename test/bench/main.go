@@ -86,6 +86,7 @@ var parts = []part{
 	{"storage-verdicts", measureStorage},
 	{"storage-reads", measureStorageReads},
 	{"storage-dump", measureStorageDump},
+	{"validate", measureValidate},
 	{"admit", measureAdmit},
 	{"operations", measureOperations},
 	{"rollouts", measureRollouts},
@@ -123,7 +124,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, upgrades, fleet, idle, tenant, snapshot, bucket, clusters, hosts, adopt, nodes, scenario, overview, ui, up")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, validate, admit, operations, rollouts, upgrades, fleet, idle, tenant, snapshot, bucket, clusters, hosts, adopt, nodes, scenario, overview, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")

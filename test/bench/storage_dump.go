@@ -28,8 +28,8 @@ const (
 	memoryPoll = 10 * time.Millisecond
 )
 
-// dumpCheck is the cost of one storage check of a dump.
-type dumpCheck struct {
+// cliCost is the cost of one run of the CLI.
+type cliCost struct {
 	name          string
 	cpu           time.Duration
 	peakMegabytes float64
@@ -75,7 +75,7 @@ func measureStorageDump(ctx context.Context, s sizes) ([]result, error) {
 	}, nil
 }
 
-func (c dumpCheck) memory() result {
+func (c cliCost) memory() result {
 	return limited(c.name+": memory", c.peakMegabytes, mega, maxDumpMegabytes, fmt.Sprintf("peak RSS; %v of CPU time", c.cpu))
 }
 
@@ -95,10 +95,10 @@ func buildCLI(ctx context.Context, program string) error {
 	return nil
 }
 
-func checkDump(ctx context.Context, program, file string, format dumpFormat, volumes int) (dumpCheck, error) {
+func checkDump(ctx context.Context, program, file string, format dumpFormat, volumes int) (cliCost, error) {
 	size, err := writeDump(file, format, volumes)
 	if err != nil {
-		return dumpCheck{}, err
+		return cliCost{}, err
 	}
 
 	var output bytes.Buffer
@@ -106,20 +106,26 @@ func checkDump(ctx context.Context, program, file string, format dumpFormat, vol
 	command := exec.CommandContext(ctx, program, "storage", "check", "--node", storageNode(0), "--for", "reboot", "-f", file)
 	command.Stdout = &output
 	command.Stderr = &output
+
+	cost, err := measureCLI(command, fmt.Sprintf("%s dump of %d volumes, %d MB", format.name, volumes, size/1e6))
+	if err != nil {
+		return cliCost{}, fmt.Errorf("storage check: %w\n%s", err, &output)
+	}
+
+	return cost, nil
+}
+
+func measureCLI(command *exec.Cmd, name string) (cliCost, error) {
 	command.Env = withDefaultGC(os.Environ())
 
 	peak, err := runForPeakMemory(command)
 	if err != nil {
-		return dumpCheck{}, fmt.Errorf("storage check: %w\n%s", err, &output)
+		return cliCost{}, err
 	}
 
 	cpu := command.ProcessState.UserTime() + command.ProcessState.SystemTime()
 
-	return dumpCheck{
-		name:          fmt.Sprintf("%s dump of %d volumes, %d MB", format.name, volumes, size/1e6),
-		cpu:           cpu.Round(time.Millisecond),
-		peakMegabytes: float64(peak) / 1e6,
-	}, nil
+	return cliCost{name: name, cpu: cpu.Round(time.Millisecond), peakMegabytes: float64(peak) / 1e6}, nil
 }
 
 // withDefaultGC removes the settings of the garbage collector from an environment, because users run the CLI without any.

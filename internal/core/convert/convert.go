@@ -46,7 +46,9 @@ type Document struct {
 	// Index of the document in the file, from 0.
 	Index int
 
-	// Data is the document, padded with leading newlines so that parser line numbers match the file.
+	// LinesBefore counts the lines of the file that precede Data.
+	LinesBefore int
+
 	Data []byte
 
 	// Commented is true if leading comments were stripped from Data.
@@ -113,7 +115,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 	var size, nonEmpty int
 
 	for _, document := range documents {
-		size += len(bytes.TrimLeft(document.Data, "\n"))
+		size += len(document.Data)
 
 		if len(bytes.TrimSpace(document.Data)) > 0 {
 			nonEmpty++
@@ -176,8 +178,11 @@ func (c *converter) parse(documents []Document) []*source {
 	)
 
 	for _, document := range documents {
-		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: document.Data, policy: rules.Policy{Allowed: c.options.Allow}}
-		s.done = !s.parse(document.Data)
+		// The newlines make Talos' loader report the file's line numbers. maxDocuments limits their cost.
+		padded := append(bytes.Repeat([]byte("\n"), document.LinesBefore), document.Data...)
+
+		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: padded, policy: rules.Policy{Allowed: c.options.Allow}}
+		s.done = !s.parse(padded)
 		c.out.Comments = c.out.Comments || s.comments || document.Commented
 
 		switch found := resourcesOf(s); {

@@ -26,7 +26,7 @@ func documents(texts ...string) []convert.Document {
 
 	for i, text := range texts {
 		for _, each := range manifest.Split(string(rune('a'+i))+".yaml", []byte(text)) {
-			out = append(out, convert.Document{File: each.File, Index: each.Document, Data: each.Data})
+			out = append(out, convert.Document{File: each.File, Index: each.Document, LinesBefore: each.Line - 1, Data: each.Data})
 		}
 	}
 

@@ -16,5 +16,8 @@ func TalosPatch(object *bootstrapv1.TalosConfigPatch, document string) (*Patch, 
 		return nil, err
 	}
 
-	return &Patch{selects: targeting.Machines(object.Spec.MachineTargeting), object: object, layer: Layer(object.Spec.Layer), documents: []*merge.Patch{loaded}}, nil
+	return &Patch{
+		selects: targeting.Machines(object.Spec.MachineTargeting), object: object, layer: Layer(object.Spec.Layer), documents: []*merge.Patch{loaded},
+		size: func() int { return encodedSize(object) },
+	}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
@@ -35,6 +36,7 @@ type Patch struct {
 	emptied   map[int][]string // pointers of the empty strings in each document
 	warnings  []string
 	warned    []Warned
+	size      func() int // of the documents as JSON
 	err       error
 }
 
@@ -44,6 +46,7 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch := &Patch{object: object, layer: Layer(object.Spec.Layer), documents: make([]*merge.Patch, len(object.Spec.Documents))}
 
 	patch.selects = targeting.Machines(object.Spec.MachineTargeting)
+	patch.size = sync.OnceValue(func() int { return encodedSize(object) })
 	patch.emptied = map[int][]string{}
 	patch.fields = map[int][]values.Field{}
 

@@ -226,6 +226,10 @@ func prepare(in *Input) (*render, error) {
 		return nil, err
 	}
 
+	if err = r.checkPatches(); err != nil {
+		return nil, err
+	}
+
 	if err = r.checkReferences(); err != nil {
 		return nil, err
 	}

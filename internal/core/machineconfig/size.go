@@ -11,11 +11,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 const (
+	// maxInputSize limits the patches of a config, and also the values that they refer to. It allows for overridden values.
+	maxInputSize = 4 * corev1.MaxSecretSize
+
 	// maxNamedInputs limits how many inputs the error for an oversized config lists.
 	maxNamedInputs = 3
 
@@ -37,10 +41,33 @@ func (r *render) checkSize(encoded []byte) error {
 	return r.tooLarge(fmt.Sprintf("the machine config has %d bytes, and a Secret holds %d at most", len(encoded), corev1.MaxSecretSize))
 }
 
-// checkReferences rejects oversized references before they are copied in. The limit allows for overridden values.
-func (r *render) checkReferences() error {
-	const limit = 4 * corev1.MaxSecretSize
+// checkPatches rejects oversized patches before they are merged. Each is measured once, for all machines.
+func (r *render) checkPatches() error {
+	total := 0
+	for _, patch := range r.patches {
+		total += patch.size()
+	}
 
+	if total <= maxInputSize {
+		return nil
+	}
+
+	// With the largest patch as its source, the error is reported once for all machines.
+	largest := slices.MaxFunc(r.patches, func(a, b *Patch) int { return cmp.Compare(a.size(), b.size()) })
+	fault := r.tooLarge(fmt.Sprintf("the patches of the machine config add up to %d bytes, and the limit is %d", total, maxInputSize))
+	fault.Source = largest.source("spec.documents")
+
+	return fault
+}
+
+func encodedSize(patch *bootstrapv1.TalosConfigPatch) int {
+	documents, _ := json.Marshal(patch.Spec.Documents) // Documents that cannot be encoded are rejected elsewhere.
+
+	return len(documents)
+}
+
+// checkReferences rejects oversized references before they are copied in.
+func (r *render) checkReferences() error {
 	if len(r.in.References.objects) == 0 {
 		return nil
 	}
@@ -54,7 +81,7 @@ func (r *render) checkReferences() error {
 				value, _ := r.in.References.value(reference.Source) // Resolving reports a missing one.
 				total += len(value)
 
-				if isYAML := reference.Pod || reference.Object; !isYAML || total > limit {
+				if isYAML := reference.Pod || reference.Object; !isYAML || total > maxInputSize {
 					continue
 				}
 
@@ -65,14 +92,14 @@ func (r *render) checkReferences() error {
 		}
 	}
 
-	if total <= limit {
+	if total <= maxInputSize {
 		return nil
 	}
 
-	return r.tooLarge(fmt.Sprintf("the references of the machine config add up to %d bytes, and the limit is %d", total, limit))
+	return r.tooLarge(fmt.Sprintf("the references of the machine config add up to %d bytes, and the limit is %d", total, maxInputSize))
 }
 
-func (r *render) tooLarge(problem string) error {
+func (r *render) tooLarge(problem string) *Error {
 	inputs := append(sizesOfPatches(r.patches, r.in.References), sizesOfCredentials(r.in)...)
 	slices.SortStableFunc(inputs, func(a, b sizedInput) int { return cmp.Compare(b.bytes, a.bytes) })
 
@@ -97,9 +124,7 @@ func sizesOfPatches(patches []*Patch, references References) []sizedInput {
 	var inputs []sizedInput
 
 	for _, patch := range patches {
-		// Documents that cannot be encoded were rejected earlier.
-		documents, _ := json.Marshal(patch.object.Spec.Documents)
-		inputs = append(inputs, sizedInput{fmt.Sprintf("%s %s", KindTalosConfigPatch, patch.object.Name), len(documents)})
+		inputs = append(inputs, sizedInput{fmt.Sprintf("%s %s", KindTalosConfigPatch, patch.object.Name), patch.size()})
 
 		values := map[machineconfigv1alpha1.Source]int{}
 

@@ -3,6 +3,7 @@
 package machineconfig_test
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -101,4 +102,17 @@ func TestTrustRootsCountTowardTheConfigSize(t *testing.T) {
 
 	_, err := machineconfig.Render(in)
 	check.ErrorContains(t, err, `make its largest inputs smaller: Secret "ca", which TalosClusterConfig c1 refers to (20`)
+}
+
+// The error is about the patches, and not about a config, which shows that they were never merged.
+func TestOversizedPatchesAreRejectedBeforeTheyAreMerged(t *testing.T) {
+	t.Parallel()
+
+	in := input(t, "v1.14", asWorker)
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		in.Patches = append(in.Patches, patch(t, strings.NewReplacer("NAME", name, "CONTENT", "content: "+strings.Repeat("x", 900_000)).Replace(filesPatch)))
+	}
+
+	_, err := machineconfig.Render(in)
+	check.Contains(t, fmt.Sprint(err), "TalosConfigPatch a spec.documents: the patches of the machine config add up to 4500595 bytes, and the limit is 4194304")
 }

@@ -136,7 +136,7 @@ func editedFiles(documents []convert.Document, converted [][]byte) (_ modernize.
 	files := modernize.Files{}
 
 	for i, document := range documents {
-		old := bytes.TrimLeft(document.Data, "\n")
+		old := document.Data
 		if bytes.Equal(old, converted[i]) || document.File == manifest.Stdin {
 			continue
 		}

@@ -27,7 +27,9 @@ import (
 func Compare(before, after, credentials []byte, options Options) error {
 	options.Secrets = true
 
-	converted, err := Convert(xslices.Map(manifest.Split("", before), func(d manifest.Document) convert.Document { return convert.Document{Data: d.Data} }), options)
+	converted, err := Convert(xslices.Map(manifest.Split("", before), func(d manifest.Document) convert.Document {
+		return convert.Document{LinesBefore: d.Line - 1, Data: d.Data}
+	}), options)
 	if invalid, ok := errors.AsType[*convert.Error](err); ok {
 		return errors.New(invalid.Faults[0].String())
 	}

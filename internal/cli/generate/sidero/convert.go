@@ -87,6 +87,16 @@ func (o *object) kind() string                { return o.field("/kind") }
 func (o *object) name() string                { return o.field("/metadata/name") }
 func (o *object) namespace() string           { return o.field("/metadata/namespace") }
 
+// parse returns a new tree of the object's text, with the line numbers of its file.
+func (o *object) parse() ([]*yaml.Node, error) {
+	parsed, err := convert.Parse([]byte(o.text))
+	for _, document := range parsed {
+		yamlsyntax.MoveDown(document, o.LinesBefore)
+	}
+
+	return parsed, err
+}
+
 // Convert replaces the old providers' objects with Ichor's, and switches the references to them. If that fails, it
 // returns a *convert.Error with every problem. What Ichor's validation finds in an equivalent result is a warning.
 func Convert(documents []convert.Document, options Options) (*Result, error) {
@@ -98,7 +108,7 @@ func Convert(documents []convert.Document, options Options) (*Result, error) {
 	c := &conversion{Options: options, bundle: bundle, credentials: map[string]string{}, patchOwners: map[string]string{}}
 
 	for i, document := range documents {
-		c.Documents = append(c.Documents, bytes.TrimLeft(document.Data, "\n"))
+		c.Documents = append(c.Documents, document.Data)
 		c.read(i, document)
 	}
 
@@ -135,9 +145,9 @@ func (c *conversion) read(position int, document convert.Document) {
 	// The parser loses comments at Windows line ends.
 	o.text = c.variables.toPlaceholders(strings.ReplaceAll(string(document.Data), "\r\n", "\n"))
 
-	parsed, err := convert.Parse([]byte(o.text))
+	parsed, err := o.parse()
 	if invalid, ok := errors.AsType[*convert.Error](err); ok && Mentioned(document.Data) {
-		c.faults = append(c.faults, c.fault(o, invalid.Faults[0].Line, "%v", err))
+		c.faults = append(c.faults, c.fault(o, o.LinesBefore+invalid.Faults[0].Line, "%v", err))
 	}
 
 	if len(parsed) != 1 {

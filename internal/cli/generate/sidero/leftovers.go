@@ -34,7 +34,9 @@ func EditsOldFields(data []byte) bool {
 func Leftovers(document convert.Document) []convert.Fault {
 	data := document.Data
 	at := func(offset int, message string) convert.Fault {
-		return convert.Fault{Place: convert.Place{File: document.File, Index: document.Index, Line: 1 + bytes.Count(data[:offset], []byte("\n"))}, Message: message}
+		line := document.LinesBefore + 1 + bytes.Count(data[:offset], []byte("\n"))
+
+		return convert.Fault{Place: convert.Place{File: document.File, Index: document.Index, Line: line}, Message: message}
 	}
 
 	// Skip most files cheaply. "alos" matches both Talos and talos.
@@ -65,8 +67,7 @@ func (c *conversion) warnOfLeftovers(documents []convert.Document) {
 			continue
 		}
 
-		padding := len(document.Data) - len(bytes.TrimLeft(document.Data, "\n"))
-		document.Data = slices.Concat(document.Data[:padding], c.Documents[i])
+		document.Data = c.Documents[i]
 		c.Warnings = append(c.Warnings, Leftovers(document)...)
 	}
 }

@@ -55,7 +55,7 @@ func (o *object) config() *yaml.Node {
 // convertObject returns the text of Ichor's object, followed by its patch. An overlay may have only some of the fields.
 func (c *conversion) convertObject(o *object) (string, error) {
 	// Edit a new tree, because the conversion of other objects still reads o.root.
-	parsed, err := convert.Parse([]byte(o.text))
+	parsed, err := o.parse()
 	if err != nil {
 		return "", err
 	}

@@ -49,9 +49,10 @@ func (c *conversion) switchReferences(o *object) string {
 	lines := strings.Split(o.text, "\n")
 
 	for _, each := range edits {
-		line := []rune(lines[min(each.at.Line, len(lines))-1])
+		index := min(each.at.Line-o.LinesBefore, len(lines)) - 1
+		line := []rune(lines[index])
 		start := min(each.at.Column-1, len(line))
-		lines[min(each.at.Line, len(lines))-1] = string(line[:start]) + strings.Replace(string(line[start:]), each.at.Value, each.value, 1)
+		lines[index] = string(line[:start]) + strings.Replace(string(line[start:]), each.at.Value, each.value, 1)
 	}
 
 	return strings.Join(lines, "\n")

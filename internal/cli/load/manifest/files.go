@@ -46,7 +46,7 @@ func unreadable(format string, args ...any) error {
 type Document struct {
 	Location
 
-	// Data is the document, padded with leading newlines so that parser line numbers match the file.
+	// Data is the document. Its first line is the Line of the Location.
 	Data []byte
 
 	// Commented is true if leading comments were stripped from Data.
@@ -248,11 +248,8 @@ func Split(file string, data []byte) []Document {
 			continue
 		}
 
-		documents = append(documents, Document{
-			Location{File: file, Document: index, Line: each.line},
-			// The leading newlines make the parser report the file's line numbers.
-			[]byte(strings.Repeat("\n", each.line-1) + strings.Join(each.text, "")), each.commented,
-		})
+		location := Location{File: file, Document: index, Line: each.line}
+		documents = append(documents, Document{location, []byte(strings.Join(each.text, "")), each.commented})
 	}
 
 	return documents
@@ -294,5 +291,7 @@ func splitJSON(c chunk) []chunk {
 
 // ForConversion returns the document as package convert takes it.
 func (d Document) ForConversion() convert.Document {
-	return convert.Document{File: d.File, Index: d.Document, Data: d.Data, Commented: d.Commented}
+	return convert.Document{File: d.File, Index: d.Document, LinesBefore: d.linesBefore(), Data: d.Data, Commented: d.Commented}
 }
+
+func (d Document) linesBefore() int { return d.Line - 1 }

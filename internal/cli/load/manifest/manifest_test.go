@@ -52,7 +52,7 @@ func TestYAMLStreamIsSplitAtDocumentBoundaries(t *testing.T) {
 
 			var got []document
 			for _, each := range Split("f", []byte(tc.in)) {
-				g.Expect(strings.HasPrefix(string(each.Data), strings.Repeat("\n", each.Line-1))).To(BeTrue(), "the lines before must be there")
+				g.Expect(string(each.Data)).NotTo(HavePrefix("\n"), "the size of a document must not depend on its place")
 
 				text := strings.ReplaceAll(string(each.Data), "\r", "")
 				got = append(got, document{each.Document, each.Line, strings.TrimSpace(text)})

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -96,24 +98,31 @@ func (d Document) parse() (*yaml.Node, error) {
 		fault := yamlsyntax.Explain(d.Data, err)
 		at := d.Location
 		if fault.Line > 0 {
-			at.Line = fault.Line
+			at.Line = d.linesBefore() + fault.Line
 		}
 
 		return nil, unreadable("%s: %w", at, fault)
 	}
 
+	yamlsyntax.MoveDown(root, d.linesBefore())
+
 	return root, nil
 }
 
 // parse returns the objects of all valid documents.
-func (f file) parse(namespace string) (all []*Object, err error) {
+func (f file) parse(namespace string) ([]*Object, error) {
+	var (
+		all  []*Object
+		errs []error
+	)
+
 	for _, document := range Split(f.name, f.data) {
-		found, invalid := parse(document, namespace)
+		found, err := parse(document, namespace)
 		all = append(all, found...)
-		err = errors.Join(err, invalid)
+		errs = append(errs, err)
 	}
 
-	return all, err
+	return all, errors.Join(errs...)
 }
 
 // decode returns the document's syntax tree and its JSON.
@@ -137,38 +146,28 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 
 	data, err := sigsyaml.YAMLToJSONStrict(d.Data)
 	if err != nil {
-		return nil, nil, unreadable("%s: not valid YAML or JSON: %w", d.Location, err)
+		return nil, nil, unreadable("%s: not valid YAML or JSON: %s", d.Location, d.withFileLines(err.Error()))
 	}
 
 	return node, data, nil
 }
 
-// decodeUnpadded is decode, made faster by skipping the newlines with which d.Data is padded, and adding their number
-// to each node's line. After an error, it decodes the padded data, so that the message has the right line.
-func (d Document) decodeUnpadded() (*yaml.Node, []byte, error) {
-	padding := d.Line - 1
+// parserLine matches the line number at the start of each of the parser's complaints.
+var parserLine = regexp.MustCompile(`(?m)(?:^ *|yaml: )line (\d+):`)
 
-	node, data, err := Document{Data: d.Data[padding:]}.decode()
-	if err != nil {
-		return d.decode()
-	}
+// withFileLines turns the line numbers in a message of the parser into those of the file.
+func (d Document) withFileLines(message string) string {
+	return parserLine.ReplaceAllStringFunc(message, func(match string) string {
+		number := parserLine.FindStringSubmatch(match)[1]
+		line, _ := strconv.Atoi(number) // It has only digits.
 
-	moveDown(node, padding)
-
-	return node, data, nil
-}
-
-func moveDown(node *yaml.Node, lines int) {
-	node.Line += lines
-
-	for _, child := range node.Content {
-		moveDown(child, lines)
-	}
+		return strings.Replace(match, number, strconv.Itoa(d.linesBefore()+line), 1)
+	})
 }
 
 // parse returns a document's object, or the items of a List. namespace is the default for objects without one.
 func parse(document Document, namespace string) ([]*Object, error) {
-	node, data, err := document.decodeUnpadded()
+	node, data, err := document.decode()
 	if err != nil {
 		return nil, err
 	}

@@ -65,8 +65,20 @@ func IsFileContent(leaf merge.Leaf) bool {
 
 // HasCredentialLine reports whether a leaf is a file's content that assigns a value to a name that suggests a secret.
 func HasCredentialLine(leaf merge.Leaf) bool {
-	// A name that is only "key" is too generic to count.
-	namesSecret := func(match []string) bool { return match[1] != "key" && suggestsSecret(match[1]) }
+	if !IsFileContent(leaf) {
+		return false
+	}
 
-	return IsFileContent(leaf) && slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), namesSecret)
+	for line := range strings.Lines(leaf.Value.Reveal()) {
+		if !strings.ContainsAny(line, "=:") { // The expression is slow on long lines, such as encoded data.
+			continue
+		}
+
+		// A name that is only "key" is too generic to count.
+		if match := assignmentLine.FindStringSubmatch(line); match != nil && match[1] != "key" && suggestsSecret(match[1]) {
+			return true
+		}
+	}
+
+	return false
 }
