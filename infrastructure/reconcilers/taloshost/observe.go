@@ -156,7 +156,7 @@ func hasSpare(ctx context.Context, cache client.Reader, s *scope) (bool, error) 
 	return spare != nil, nil
 }
 
-// duplicate describes the first other host, in any namespace, that has one of this host's addresses.
+// duplicate describes the first other host that has one of this host's addresses, and keeps it from being used.
 func duplicate(ctx context.Context, cache client.Reader, host *infrastructurev1.TalosHost) (first string, _ error) {
 	for _, address := range index.Addresses(host) {
 		sharing, err := index.Hosts(ctx, cache, metav1.NamespaceAll, index.Address, address)
@@ -165,12 +165,7 @@ func duplicate(ctx context.Context, cache client.Reader, host *infrastructurev1.
 		}
 
 		for _, other := range sharing {
-			name := "TalosHost " + client.ObjectKeyFromObject(other).String()
-			if other.Namespace != host.Namespace {
-				name = "a TalosHost in another namespace"
-			}
-
-			if other.UID != host.UID {
+			if name := hosts.Rival(host, other); name != "" {
 				first = min(cmp.Or(first, name), name)
 			}
 		}

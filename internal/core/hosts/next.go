@@ -208,7 +208,7 @@ func (s Snapshot) duplicate() Status {
 		return Status{}
 	}
 
-	return s.status(infrastructurev1.DuplicateAddressReason, "shares an address with %s; correct or delete one of them", s.Duplicate)
+	return s.status(infrastructurev1.DuplicateAddressReason, "shares an address with %s; %s", s.Duplicate, s.duplicateRemedy())
 }
 
 // notIn returns the problem if the host is not in the given mode, and otherwise the zero Status.

@@ -18,7 +18,7 @@ type Snapshot struct {
 	Spec   infrastructurev1.TalosHostSpec
 	Record Record
 
-	// Duplicate describes another TalosHost with one of this host's addresses, or is empty.
+	// Duplicate describes a Rival with one of this host's addresses, or is empty.
 	Duplicate string
 
 	Claimant Claimant
