@@ -36,6 +36,9 @@ type Record struct {
 	// EtcdWritten is true once etcd was seen to have written its data since the node booted the new Talos version.
 	EtcdWritten bool `json:"etcdWritten,omitempty"`
 
+	// EtcdServer is the version that the node's etcd has reported since then.
+	EtcdServer string `json:"etcdServer,omitempty"`
+
 	// FallbackDropped is true once Talos no longer falls back to the previous image, whose etcd may not read the data.
 	FallbackDropped bool `json:"fallbackDropped,omitempty"`
 
@@ -170,7 +173,7 @@ type Before struct {
 	BootID string `json:"bootID"`
 	Ready  bool   `json:"ready,omitempty"`
 
-	// EtcdServer is the version of the node's etcd. It is set only for an upgrade from an unknown minor version of Talos.
+	// EtcdServer is the version of the node's etcd. It is set only for an upgrade.
 	EtcdServer string `json:"etcdServer,omitempty"`
 
 	// ConfigHash is the SHA-256 of the active config.

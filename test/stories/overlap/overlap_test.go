@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -175,4 +176,28 @@ func TestLargeLonghornGetsItsRebootAndShowsAReplicaThatFailsDuringTheRead(t *tes
 		c.RunUntil("w1 reboots", func() bool { return c.Node("w1").CallCount("Reboot") > 0 })
 		c.Repair()
 	})
+}
+
+// Only the first node of a pool runs the canary pod. w1 is deleted before its checks end, so w2 is the first.
+func TestNextNodeIsTheFirstIfAMachineIsDeletedBeforeItsUpgradeIsVerified(t *testing.T) {
+	const hook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/slow"
+
+	for _, step := range []nodeops.Step{nodeops.StepVerify, nodeops.StepCanaryAfter} {
+		t.Run(string(step), func(t *testing.T) {
+			bubble.Shape{Workers: 3}.Run(t, func(c *bubble.Cluster) {
+				placed := c.RunCanaries(bubble.TalosLast)
+
+				c.SetTalos("w", bubble.TalosNext)
+				c.RunTo("w1", step)
+				c.Annotate("w1", hook, "")
+				c.DeleteMachine("w1")
+				c.RunFor(5 * bubble.Tick)
+				c.Expect(nodeopstest.Must(nodeops.StateOf(c.Machine("w1"))).History.Verified).To(BeEmpty())
+
+				c.EditMachines("w1", func(m *clusterv1.Machine) { delete(m.Annotations, hook) })
+				c.Converge()
+				c.Expect(*placed).To(And(ContainElement("w2"), Not(ContainElement("w3"))))
+			})
+		})
+	}
 }

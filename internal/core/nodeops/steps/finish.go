@@ -54,6 +54,14 @@ func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	return returnToService(o, s)
 }
 
+// abandonDeleted abandons the work of a deleted Machine. Its checks have not ended, so it proves nothing to other nodes.
+func abandonDeleted(o *Operation) nodeops.State {
+	s := o.State
+	s.Record.Verified = false
+
+	return o.abandon(s)
+}
+
 // returnToService uncordons the Node if the operation may have cordoned it, and otherwise finishes the operation.
 func returnToService(o *Operation, s nodeops.State) nodeops.State {
 	if s.Record.Step.BeforeDrain() || !s.Record.Cordons() {

@@ -106,7 +106,7 @@ func decide(o *Operation) Decision {
 	case o.State.Abort:
 		return storeOnly(abort(o))
 	case o.Deleting && rules.Step != nodeops.StepRestore && rules.Step != nodeops.StepAfterHook:
-		return storeOnly(o.abandon(o.State)) // Longhorn cannot evict replicas from a drained node
+		return storeOnly(abandonDeleted(o)) // Longhorn cannot evict replicas from a drained node
 	case rules.run == nil:
 		return storeOnly(o.State.Stuck("this release of Ichor does not know the step; restore the release that started the operation"))
 	case rules.Cancelable && isCanceled(o):

@@ -79,37 +79,50 @@ func previousImageReadsEtcd(o *Operation) bool {
 	members := append(slices.Clone(o.EtcdPeers), o.Etcd)
 
 	switch {
-	case sameEtcdMinor(o), slices.ContainsFunc(members, runsOldServer):
+	case slices.ContainsFunc(members, runsOldServer):
 		return true // the data stays old while any member runs the old server
 	case o.Etcd.Server != "", slices.ContainsFunc(members, hasNewData):
 		return false // it may be new as soon as this node runs the new server
 	default: // this node's etcd does not respond
 		neverRan := o.EtcdWrites == etcd.Unwritten && !record.EtcdWritten
 
-		return neverRan || slices.ContainsFunc(members, hasOldData)
+		return neverRan || slices.ContainsFunc(members, hasOldData) || keepsEtcdMinor(o)
 	}
 }
 
-// sameEtcdMinor reports whether the previous Talos and the target are known to have the same minor version of etcd.
-func sameEtcdMinor(o *Operation) bool {
-	target, _ := version.ParseTalos(o.State.Record.Work.Target.Version)
+// keepsEtcdMinor reports whether the upgrade is known to bring no newer minor version of etcd. The table of releases
+// counts only if the node has not reported the version that it runs with the new image.
+func keepsEtcdMinor(o *Operation) bool {
+	record := &o.State.Record
+	previous := previousEtcd(o)
 
-	return version.EtcdOf(target) != "" && version.EtcdOf(target) == previousEtcd(o)
+	if record.EtcdServer != "" {
+		return previous != "" && version.EtcdReads(previous, record.EtcdServer)
+	}
+
+	listed := listedEtcd(record.Work.Target)
+
+	return listed != "" && previous != "" && (listed == listedEtcd(record.Before.System) || version.EtcdReads(previous, listed))
 }
 
 // previousEtcd returns the etcd version of the previous Talos, or "" if that is unknown.
 func previousEtcd(o *Operation) string {
 	before := &o.State.Record.Before
-	previous, _ := version.ParseTalos(before.System.Version)
 
-	return cmp.Or(version.EtcdOf(previous), before.EtcdServer)
+	return cmp.Or(before.EtcdServer, listedEtcd(before.System))
 }
 
-// RecordsEtcd reports whether to record the node's etcd version before its upgrade, as Ichor does not know its Talos.
+func listedEtcd(system nodeops.System) string {
+	talos, _ := version.ParseTalos(system.Version) // An unknown release has no etcd version.
+
+	return version.EtcdOf(talos)
+}
+
+// RecordsEtcd reports whether the node's etcd version has yet to be recorded before its upgrade.
 func (o *Operation) RecordsEtcd() bool {
 	record := &o.State.Record
 
-	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && o.Node.BootID == record.Before.BootID && previousEtcd(o) == ""
+	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && o.Node.BootID == record.Before.BootID && record.Before.EtcdServer == ""
 }
 
 // A node has two boot entries. An install keeps the default one, whichever runs, and Talos' Rollback call swaps the
@@ -219,7 +232,7 @@ func etcdConvertedHint(o *Operation) string {
 	record := &o.State.Record
 	wentBack := record.Work.Kind == nodeops.KindUpgrade && o.Node.System == record.Before.System && record.Step == nodeops.StepRecover
 
-	if !wentBack || !o.Disruption.ControlPlane || !record.EtcdWritten || sameEtcdMinor(o) {
+	if !wentBack || !o.Disruption.ControlPlane || !record.EtcdWritten || keepsEtcdMinor(o) {
 		return ""
 	}
 

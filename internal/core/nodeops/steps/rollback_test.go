@@ -110,3 +110,44 @@ func TestBootAfterAFailedInstallerServesARequestedReboot(t *testing.T) {
 
 	check.EqualIn(t, "the served request", "request", steps.Next(*o).State.History.HandledRebootRequest)
 }
+
+// The table lists etcd 3.7 for both releases, but the members report otherwise. The node is the only member.
+func TestRollbackBelievesTheMembersOverTheTableOfReleases(t *testing.T) {
+	patchUpgrade := func(before, since string, own steps.EtcdVersions) event {
+		state := up
+		if own.Server == "" {
+			state = down
+		}
+
+		return all(func(o *steps.Operation) {
+			o.State.Record.Before.System.Version = o.State.Record.Work.Target.Version
+			o.State.Record.Before.EtcdServer = before
+			o.State.Record.EtcdServer = since
+			o.State.Record.EtcdWritten = true
+			o.Etcd = own
+		}, newImageNeverReady, downtimeAllowed, ownAndPeerEtcd(state))
+	}
+	newer := steps.EtcdVersions{Server: "3.8.0", Storage: "3.8.0"}
+
+	transitions{
+		"it runs a newer etcd":       {from: "Verify", given: patchUpgrade("3.7.1", "", newer), to: "Verify", stuck: true, message: "storage version"},
+		"a newer etcd has stopped":   {from: "Verify", given: patchUpgrade("3.7.1", "3.8.0", steps.EtcdVersions{}), to: "Verify", stuck: true, message: "storage version"},
+		"both have the newer etcd":   {from: "Verify", given: patchUpgrade("3.8.0", "", newer), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"only the table has a reply": {from: "Verify", given: patchUpgrade("3.7.1", "", steps.EtcdVersions{}), to: "Rollback", calls: steps.Rollback{}, failed: true},
+	}.check(t, upgradeAt)
+}
+
+// The node has passed its own checks, and its Machine is deleted before the remaining ones end.
+func TestMachineThatIsDeletedDuringItsChecksProvesNothing(t *testing.T) {
+	for _, step := range []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter} {
+		t.Run(string(step), func(t *testing.T) {
+			o := upgradeAt(step, upgraded)
+			o.State.Record.Verified = true
+			o.Deleting = true
+
+			state := steps.Next(*o).State
+			check.Equal(t, false, state.Record.Verified)
+			check.Equal(t, 0, len(state.End().History.Verified))
+		})
+	}
+}

@@ -3,6 +3,7 @@
 package steps
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -137,6 +138,7 @@ func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 func verifyStep(o *Operation) Decision {
 	record := &o.State.Record
 	record.EtcdWritten = record.EtcdWritten || o.EtcdWrites == etcd.Written
+	record.EtcdServer = cmp.Or(o.Etcd.Server, record.EtcdServer)
 	problem := o.worstProblem().Problem
 
 	// A wrong Talos version shows at once that the upgrade failed. The schematic counts only once the node is ready,
