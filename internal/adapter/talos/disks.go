@@ -5,7 +5,6 @@ package talos
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
@@ -118,50 +117,4 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	}
 
 	return err
-}
-
-// identifyVolumes sets each volume's DiskName, and its Copies: other disks that have a partition with its label. It
-// also sets the UUID of a whole-disk volume, which Talos omits from the status during the boot that formats it. Source:
-// Talos, controllers/block/internal/volumes/locate.go.
-func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
-	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
-		return nil
-	}
-
-	disks, disksErr := readAll[*block.Disk](ctx, s)
-	discovered, discoveredErr := readAll[*block.DiscoveredVolume](ctx, s)
-	names := map[string]string{}
-
-	for _, disk := range disks {
-		spec := disk.TypedSpec()
-
-		// Skip attached storage: it can be the disk of a virtual machine, whose partitions are not copies.
-		if volumes.IsAttached(spec.DevPath, spec.Transport, spec.Model) {
-			continue
-		}
-
-		names[spec.DevPath] = reportable(spec.DevPath)
-		if id := cmp.Or(spec.Serial, spec.WWID); id != "" {
-			names[spec.DevPath] = "disk " + reportable(id)
-		}
-	}
-
-	for i := range statuses {
-		status := &statuses[i]
-		status.DiskName = cmp.Or(names[status.Disk], reportable(status.Disk))
-
-		for _, volume := range discovered {
-			found := volume.TypedSpec()
-			otherDisk := names[found.ParentDevPath]
-
-			// A copy must have another UUID, because each path of a multipath device shows the same partition.
-			if status.UUID != "" && found.PartitionLabel == status.ID && found.PartitionUUID != status.UUID && otherDisk != "" {
-				status.Copies = append(status.Copies, otherDisk)
-			} else if status.UUID == "" && found.DevPath == status.Disk && found.Name != "gpt" {
-				status.UUID = reportable(found.UUID)
-			}
-		}
-	}
-
-	return cmp.Or(disksErr, discoveredErr)
 }

@@ -232,18 +232,24 @@ func (c *comparison) keepsMinSize(change Change) bool {
 }
 
 // keepsDisk reports whether the new selector still matches the volume's disk, as when it is widened for other nodes.
+// That of a whole-disk volume must match no other.
 func (c *comparison) keepsDisk(change Change) bool {
 	_, after := c.volumes(change)
 	path := c.node.Volumes.Of(volumeID(change)).Disk
 
-	// Talos finds a whole-disk volume by its selector at each boot, and a partition by its label.
-	if path == "" || c.node.Disks == nil || after.Type == "disk" {
+	selector, err := cel.ParseBooleanExpression(after.DiskSelector, celenv.DiskLocator())
+	if path == "" || c.node.Disks == nil || err != nil {
 		return false
 	}
 
-	selector, err := cel.ParseBooleanExpression(after.DiskSelector, celenv.DiskLocator())
+	// Talos finds a whole-disk volume by its selector at each boot, and a partition by its label.
+	if after.Type == "disk" {
+		matches := volumes.MatchesAtBoot(selector, c.node.Disks())
 
-	return err == nil && slices.ContainsFunc(c.node.Disks(), func(d volumes.Disk) bool { return d.Path == path && d.Matches(selector) })
+		return len(matches) == 1 && matches[0].Path == path
+	}
+
+	return slices.ContainsFunc(c.node.Disks(), func(d volumes.Disk) bool { return d.Path == path && d.Matches(selector) })
 }
 
 // Volumes returns the IDs of the data volumes that the changes add or edit.

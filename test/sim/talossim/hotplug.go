@@ -16,6 +16,38 @@ type pulledDisk struct {
 // LoseDiskAtBoot makes one data disk disappear at the next boot.
 func (n *Node) LoseDiskAtBoot(name string) { n.toPull.Store(&name) }
 
+// PullDisk takes a data disk out of the running machine. Talos drops the disk and its partitions from its lists, and
+// keeps their volumes ready until the next boot. Source: Talos, controllers/block/disks.go, discovery.go and volume_manager.go.
+func (n *Node) PullDisk(name string) {
+	n.pulled.Store(&pulledDisk{name: name})
+	n.LoseDiskAtBoot(name)
+	n.refresh()
+}
+
+// CloneDisk adds a disk with a copy of another, as dd makes it: with the same labels and UUIDs.
+func (n *Node) CloneDisk(from string, to Disk) {
+	n.mu.Lock()
+	n.options.Disks = append(slices.Clone(n.options.Disks), to)
+
+	for _, p := range slices.Clone(n.disk.partitions) {
+		if p.disk == from {
+			p.disk = to.Name
+			n.disk.partitions = append(n.disk.partitions, p)
+		}
+	}
+
+	n.mu.Unlock()
+	n.refresh()
+}
+
+// DiskOf returns the disk on which Talos uses a volume.
+func (n *Node) DiskOf(volume string) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	return n.disk.partition(volume).disk
+}
+
 // ReturnDisk plugs the lost disk in again.
 func (n *Node) ReturnDisk() {
 	n.mu.Lock()

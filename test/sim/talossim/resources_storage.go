@@ -49,7 +49,7 @@ func (b *boot) storageResources() []resource.Resource {
 		all = append(all, system)
 	}
 	for _, p := range stored.partitions {
-		if p.index > 0 {
+		if p.index > 0 && slices.ContainsFunc(n.disks(), func(d Disk) bool { return d.Name == p.disk }) {
 			all = append(all, p.discovered(boots), kernelDevice(p.device(), p.disk))
 		}
 	}

@@ -91,8 +91,7 @@ func TestReplacedAndDuplicatedVolumesAreReportedWithBothDisks(t *testing.T) {
 		c.RunFor(5 * time.Minute)
 		c.Expect(c.Installs("w1")).To(BeZero())
 
-		c.Node("w1").LoseDiskAtBoot("vdb")
-		c.RequestReboot("w1")
+		c.Node("w1").PullDisk("vdb")
 		c.Converge()
 		c.Expect(c.Node("w1").Version()).To(Equal(bubble.TalosNext))
 	})

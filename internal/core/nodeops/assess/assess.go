@@ -48,7 +48,8 @@ type Subject struct {
 	// none, and called only if the node is to get another config.
 	EarlierConfigs func() [][]byte
 
-	// Disks reads the node's disks. It is nil if they are unknown, and called only for a change of volumes.
+	// Disks reads the node's disks. It is nil if they are unknown, and called only for a change of volumes, or a
+	// whole-disk volume.
 	Disks func() []volumes.Disk
 
 	// Layout is Disks for a warning, which need not follow each change of the disks.
@@ -136,7 +137,7 @@ func Assess(subject Subject) nodeops.Assessment {
 
 	a.placeVolumes()
 	a.warnOfUnsafeVolumes()
-	a.Problem = cmp.Or(a.lostVolumes(loss), a.Problem, a.unreadyVolumes())
+	a.Problem = cmp.Or(a.lostVolumes(loss), a.endangeredVolumes(), a.Problem, a.unreadyVolumes())
 
 	if a.Work.Kind != nodeops.KindConfig {
 		a.Config = nil

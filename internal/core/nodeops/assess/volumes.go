@@ -107,6 +107,28 @@ func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s", loss.Problem)
 }
 
+// endangeredVolumes reports that the next boot may not find a volume where it is now. It also clears a.Work if that
+// reboots into such a boot, unless it takes a change back.
+func (a *assessor) endangeredVolumes() nodeops.Blocker {
+	config := a.Node.Active
+	if a.Work.Kind == nodeops.KindConfig && a.Work.Reboots() {
+		config = a.Config
+	}
+
+	kept, _ := a.Work.Erases.Without(a.Node.Volumes, nil)
+
+	problem := a.KnownVolumes.NextBoot(kept, config, a.Disks, a.Input.Machine.Name)
+	if problem == "" {
+		return nodeops.Blocker{}
+	}
+
+	if a.Work.Reboots() && !a.Work.GoesBack() {
+		a.Work = nodeops.Work{}
+	}
+
+	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s. Reboots wait until then", problem)
+}
+
 // unreadyVolumes reports a volume that is not ready as a problem, unless pending work may still correct it.
 func (a *assessor) unreadyVolumes() nodeops.Blocker {
 	switch problem := a.Node.Volumes.Problem(); {

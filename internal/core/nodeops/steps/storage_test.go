@@ -12,6 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
@@ -110,4 +111,16 @@ func TestOperationWaitsForLonghornPastItsDeadlineOnlyWhileARebuildAdvances(t *te
 		"it never starts, so other work goes on": {from: "Heal", given: all(notStarted, pastDeadline), to: idle, failed: true, message: "did not recover"},
 		"the only node cannot evict":             {from: "EvictReplicas", given: all(evictsReplicas, replicaCopiedPercent(50)), to: "Restore", postponed: true, message: "data"}, // the volume's name
 	}.check(t, upgradeAt)
+}
+
+func TestVolumeThatOnlyHasAnotherDiskIsNotGivenUp(t *testing.T) {
+	var o steps.Operation
+
+	o.State.Volumes = volumes.Known{{ID: "u-data", UUID: "1", Disk: "disk A"}}
+	withVolume := func(uuid string) steps.Decision {
+		return steps.Decision{State: nodeops.State{Volumes: volumes.Known{{ID: "u-data", UUID: uuid, Disk: "disk B"}}}}
+	}
+
+	check.Equal(t, false, o.GivesUpVolumes(withVolume("1")))
+	check.Equal(t, true, o.GivesUpVolumes(withVolume("2")))
 }

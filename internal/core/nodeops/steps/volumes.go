@@ -52,7 +52,7 @@ func hasMovedVolume(o *Operation) bool {
 // GivesUpVolumes reports whether a decision replaces the record of a volume with another volume of the same name.
 func (o *Operation) GivesUpVolumes(d Decision) bool {
 	return slices.ContainsFunc(o.State.Volumes, func(known volumes.Identity) bool {
-		return d.State.Volumes.Has(known.ID) && !slices.Contains(d.State.Volumes, known)
+		return slices.ContainsFunc(d.State.Volumes, func(next volumes.Identity) bool { return next.ID == known.ID && next.UUID != known.UUID })
 	})
 }
 

@@ -46,11 +46,15 @@ type Status struct {
 	// Unmounted is true for a user volume that is not at its mount point.
 	Unmounted bool `json:"unmounted,omitempty"`
 
+	// DiskMissing is true if the node no longer lists the volume's disk. Talos keeps such a volume ready.
+	DiskMissing bool `json:"diskMissing,omitempty"`
+
 	// Disk is the path of the volume's disk. It is empty for a directory, and until Talos has found or created the volume.
 	Disk string `json:"-"`
 	Size uint64 `json:"-"`
 
-	// UUID and DiskName are as in Identity, or empty if unknown. Copies are the other disks with a partition of this name.
+	// UUID and DiskName are as in Identity, or empty if unknown. Copies are the other devices with the same UUID,
+	// or with a partition of this name.
 	UUID     string   `json:"-"`
 	DiskName string   `json:"-"`
 	Copies   []string `json:"-"`
@@ -72,6 +76,8 @@ func (s Status) Problem() string {
 		return "Talos does not report volume " + s.ID
 	case s.Phase != PhaseReady:
 		return prose.WithCause("volume "+s.ID+" is in phase "+s.Phase, s.Error)
+	case s.DiskMissing:
+		return "the disk of volume " + s.ID + " is missing"
 	case s.Unmounted:
 		return "volume " + s.ID + " is ready, but not mounted"
 	default:

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/siderolabs/gen/xslices"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+// identifyVolumes compares the volumes with the block devices that the node has now. Talos never updates the status of
+// a ready volume. Source: Talos, controllers/block/volume_manager.go.
+func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
+	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
+		return nil
+	}
+
+	disks, disksErr := readAll[*block.Disk](ctx, s)
+	discovered, discoveredErr := readAll[*block.DiscoveredVolume](ctx, s)
+
+	devices := blockDevices{
+		disks:      xslices.ToMap(disks, func(disk *block.Disk) (string, *block.DiskSpec) { return disk.TypedSpec().DevPath, disk.TypedSpec() }),
+		discovered: xslices.Map(discovered, (*block.DiscoveredVolume).TypedSpec),
+	}
+
+	for i := range statuses {
+		devices.identify(&statuses[i])
+	}
+
+	return cmp.Or(disksErr, discoveredErr)
+}
+
+// blockDevices are a node's disks by their paths, and what Talos has found on them.
+type blockDevices struct {
+	disks      map[string]*block.DiskSpec
+	discovered []*block.DiscoveredVolumeSpec
+}
+
+// identify sets a volume's DiskName, DiskMissing and Copies. It also sets the UUID of a whole-disk volume, which Talos
+// omits from the status during the boot that formats it. Source: Talos, controllers/block/internal/volumes/locate.go.
+func (b blockDevices) identify(status *volumes.Status) {
+	if status.Disk == "" {
+		return
+	}
+
+	own := slices.IndexFunc(b.discovered, func(found *block.DiscoveredVolumeSpec) bool { return found.DevPath == status.Disk })
+	if own >= 0 && status.UUID == "" && b.discovered[own].Name != "gpt" {
+		status.UUID = reportable(b.discovered[own].UUID)
+	}
+
+	status.DiskName = b.nameOf(status.Disk)
+	status.DiskMissing = own < 0 && b.disks[status.Disk] == nil
+
+	var counted []string
+
+	for _, found := range b.discovered {
+		path := cmp.Or(found.ParentDevPath, found.DevPath)
+		samePartition := status.Partition && found.PartitionLabel == status.ID
+		sameFilesystem := !status.Partition && found.ParentDevPath == "" && found.UUID == status.UUID
+
+		if status.UUID == "" || !b.isLocal(path) || (!samePartition && !sameFilesystem) {
+			continue
+		}
+
+		// Each path of a multipath device shows the same volume.
+		isOwn := b.overlap(path, status.Disk) && (sameFilesystem || found.PartitionUUID == status.UUID)
+		if !isOwn && !slices.ContainsFunc(counted, func(other string) bool { return b.overlap(path, other) }) {
+			counted = append(counted, path)
+		}
+	}
+
+	status.Copies = xslices.Map(counted, b.nameOf)
+}
+
+// isLocal is false for attached storage: it can be the disk of a virtual machine, whose partitions are not copies.
+func (b blockDevices) isLocal(path string) bool {
+	disk := b.disks[path]
+
+	return disk != nil && !volumes.IsAttached(disk.DevPath, disk.Transport, disk.Model)
+}
+
+func (b blockDevices) nameOf(path string) string {
+	if b.isLocal(path) {
+		if id := cmp.Or(b.disks[path].Serial, b.disks[path].WWID); id != "" {
+			return "disk " + reportable(id)
+		}
+	}
+
+	return reportable(path)
+}
+
+// overlap reports whether two paths lead to the same device.
+func (b blockDevices) overlap(first, second string) bool {
+	ids := b.hardwareOf(first)
+
+	return slices.ContainsFunc(b.hardwareOf(second), func(id string) bool { return slices.Contains(ids, id) })
+}
+
+// hardwareOf identifies a disk, and those that it is built on, as a multipath device or an array is.
+func (b blockDevices) hardwareOf(path string) []string {
+	idOf := func(path string) string {
+		disk := cmp.Or(b.disks[path], &block.DiskSpec{})
+
+		return cmp.Or(disk.WWID, disk.Serial, path)
+	}
+
+	ids := []string{idOf(path)}
+
+	if disk := b.disks[path]; disk != nil {
+		ids = append(ids, xslices.Map(disk.SecondaryDisks, func(name string) string { return idOf("/dev/" + name) })...)
+	}
+
+	return ids
+}
