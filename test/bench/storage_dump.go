@@ -38,19 +38,13 @@ type cliCost struct {
 // measureStorageDump runs the CLI on dumps of two sizes. It compares CPU time, which other processes affect less than
 // elapsed time.
 func measureStorageDump(ctx context.Context, s sizes) ([]result, error) {
-	folder, err := os.MkdirTemp("", "ichor-bench-")
+	program, remove, err := temporaryCLI(ctx)
 	if err != nil {
 		return nil, err
 	}
+	defer remove()
 
-	defer func() { _ = os.RemoveAll(folder) }()
-
-	program := filepath.Join(folder, "clusterctl-ichor")
-	if err := buildCLI(ctx, program); err != nil {
-		return nil, err
-	}
-
-	file := filepath.Join(folder, "dump")
+	file := filepath.Join(filepath.Dir(program), "dump")
 
 	small, err := checkDump(ctx, program, file, yamlDump, s.volumes/dumpGrowth)
 	if err != nil {
@@ -77,6 +71,25 @@ func measureStorageDump(ctx context.Context, s sizes) ([]result, error) {
 
 func (c cliCost) memory() result {
 	return limited(c.name+": memory", c.peakMegabytes, mega, maxDumpMegabytes, fmt.Sprintf("peak RSS; %v of CPU time", c.cpu))
+}
+
+// temporaryCLI builds the CLI in a new folder, which remove deletes.
+func temporaryCLI(ctx context.Context) (program string, remove func(), err error) {
+	folder, err := os.MkdirTemp("", "ichor-bench-")
+	if err != nil {
+		return "", nil, err
+	}
+
+	program = filepath.Join(folder, "clusterctl-ichor")
+	remove = func() { _ = os.RemoveAll(folder) }
+
+	if err := buildCLI(ctx, program); err != nil {
+		remove()
+
+		return "", nil, err
+	}
+
+	return program, remove, nil
 }
 
 func buildCLI(ctx context.Context, program string) error {

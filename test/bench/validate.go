@@ -22,17 +22,11 @@ const (
 
 // measureValidate runs the CLI on files of two sizes, whose cost must be in proportion.
 func measureValidate(ctx context.Context, _ sizes) ([]result, error) {
-	folder, err := os.MkdirTemp("", "ichor-bench-")
+	program, remove, err := temporaryCLI(ctx)
 	if err != nil {
 		return nil, err
 	}
-
-	defer func() { _ = os.RemoveAll(folder) }()
-
-	program := filepath.Join(folder, "clusterctl-ichor")
-	if err := buildCLI(ctx, program); err != nil {
-		return nil, err
-	}
+	defer remove()
 
 	small, err := validateDocuments(ctx, program, smallDocuments)
 	if err != nil {
