@@ -104,7 +104,7 @@ spec:
   template:
     spec:
       clusterName: ${CLUSTER_NAME}
-      version: ${KUBERNETES_VERSION}
+      # Without a version, the workers follow the TalosControlPlane, and are upgraded in place.
       bootstrap:
         configRef:
           apiGroup: bootstrap.ichor.maesh.dev

@@ -44,7 +44,7 @@ spec:
     required: true
     schema:
       openAPIV3Schema:
-        description: The disk that is erased on each host, such as /dev/sda. Changing it reinstalls the workers.
+        description: The disk that is erased on each host, such as /dev/sda. A host that has Talos keeps it on its disk.
         type: string
         pattern: ^/dev/.+$
   - name: mode

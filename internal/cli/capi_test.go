@@ -198,6 +198,10 @@ func TestDiffKeepsWorkerHostsOnlyIfItKnowsOfTheExtension(t *testing.T) {
 		"without hosts":      {after: upgrade, want: "fir-workers: Replaced.*add Namespace default", not: "workers: Restart"},
 		"with hosts":         {extra: hosts, after: upgrade, want: "default/a.*: Reset.*add Namespace default"},
 		"with the extension": {extra: extension + hosts, after: upgrade, want: "default/a.*: Restart", not: "Reset"},
+		"workers without a version": {
+			before: pairs("      version: v1.35.4\n", ""), extra: hosts, after: upgrade, want: "default/a.*: Restart", not: "Reset",
+		},
+		"the version is removed": {extra: hosts, after: pairs("      version: v1.35.4\n", ""), want: "default/a.*: Reset.*add Namespace default"},
 		"one host to replace": {
 			before: settings("pools: [" + replaceA + "]"), extra: extension + hosts, after: upgrade, want: "default/b[^\n]*: Reset",
 		},

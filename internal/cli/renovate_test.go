@@ -45,8 +45,8 @@ func renovateFinds(t *testing.T, content string) (found []string) {
 }
 
 // renovateFinds applies the patterns of the project's Renovate preset. In the manifests that init writes, they must
-// find the Talos version and the Kubernetes versions of the control plane and the workers, but not bootVersion. Line
-// endings and quotes must not matter.
+// find the Talos version and the Kubernetes version of the control plane, which the workers follow, but not bootVersion.
+// Line endings and quotes must not matter.
 func TestRenovatePresetFindsTheVersionsInAFolderOfInit(t *testing.T) {
 	t.Parallel()
 
@@ -63,12 +63,19 @@ func TestRenovatePresetFindsTheVersionsInAFolderOfInit(t *testing.T) {
 	for _, content := range []string{cluster, strings.ReplaceAll(cluster, "\n", "\r\n"), strings.ReplaceAll(cluster, "v1.35.4", `"v1.35.4"`)} {
 		t.Run(content, func(t *testing.T) {
 			g := NewWithT(t)
-			g.Expect(renovateFinds(t, content)).To(ConsistOf("talos v1.13.9", "kubernetes v1.35.4", "kubernetes v1.35.4"))
+			g.Expect(renovateFinds(t, content)).To(ConsistOf("talos v1.13.9", "kubernetes v1.35.4"))
 		})
 	}
 }
 
-// In an adopted folder, the Renovate preset must find only the cluster's Talos version and the two Kubernetes versions.
+func TestRenovatePresetFindsTheVersionOfAMachineDeployment(t *testing.T) {
+	t.Parallel()
+
+	found := renovateFinds(t, textOf(t, "testdata/capi/hosts.yaml"))
+	NewWithT(t).Expect(found).To(ConsistOf(HavePrefix("talos "), HavePrefix("kubernetes "), HavePrefix("kubernetes ")))
+}
+
+// In an adopted folder, the Renovate preset must find only the cluster's Talos version and its Kubernetes version.
 // It must not update a Talos pool's own version (v1.13.4), a Machine's, or a label that is named version.
 func TestRenovatePresetLeavesPoolsAndMachinesOfAnAdoptedFolderAlone(t *testing.T) {
 	t.Parallel()
@@ -80,7 +87,7 @@ func TestRenovatePresetLeavesPoolsAndMachinesOfAnAdoptedFolderAlone(t *testing.T
 	a.succeeds()
 
 	a.Expect(a.allFiles()).To(ContainSubstring("version: v1.13.4"))
-	a.Expect(renovateFinds(t, a.allFiles())).To(ConsistOf("talos v1.12.1", "kubernetes v1.34.3", "kubernetes v1.34.3"))
+	a.Expect(renovateFinds(t, a.allFiles())).To(ConsistOf("talos v1.12.1", "kubernetes v1.34.3"))
 }
 
 // For a Cluster with a ClusterClass, the Renovate preset must find the Talos version and spec.topology.version, with

@@ -132,6 +132,13 @@ func renderBlocker(seen observation) wait {
 			fmt.Sprintf("The instances of %s share one config and cannot have addresses: recreate the TalosConfig without spec.addressClaims", owner),
 		}
 
+	case owner.machine.FollowsControlPlane():
+		return wait{
+			bootstrapv1.TalosConfigWaitingForClusterReason,
+			fmt.Sprintf("Waiting for a control-plane Machine of Cluster %s, whose Kubernetes version %s follows. If the control plane has no Machines, set spec.version",
+				cluster.Name, owner),
+		}
+
 	case owner.needsHost:
 		return wait{
 			bootstrapv1.TalosConfigWaitingForHostReason,

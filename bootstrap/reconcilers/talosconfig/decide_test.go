@@ -55,6 +55,7 @@ func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 		"all preconditions met":    {func(*observation) {}, "render"},
 		"no owner":                 {func(o *observation) { o.owner = nil }, "wait WaitingForOwner"},
 		"no cluster":               {func(o *observation) { o.cluster = nil }, "wait WaitingForCluster"},
+		"no version to follow":     {func(o *observation) { o.owner.machine.KubernetesVersion = "" }, "wait WaitingForCluster"},
 		"no infrastructure":        {func(o *observation) { o.cluster.Status.Initialization.InfrastructureProvisioned = nil }, "wait WaitingForClusterInfrastructureReady"},
 		"no endpoint":              {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{} }, "wait WaitingForControlPlaneEndpoint"},
 		"endpoint without port":    {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 0 }, "wait WaitingForControlPlaneEndpoint"},
@@ -185,7 +186,7 @@ func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 func completeObservation() observation {
 	return observation{
 		config: &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w1", UID: "uid-now"}},
-		owner:  machineOwner(&clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "w1"}, Spec: clusterv1.MachineSpec{ClusterName: "c"}}),
+		owner:  machineOwner(&clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "w1"}, Spec: clusterv1.MachineSpec{ClusterName: "c", Version: "v1.36.1"}}),
 		cluster: &clusterv1.Cluster{
 			ObjectMeta: metav1.ObjectMeta{Name: "c"},
 			Spec:       clusterv1.ClusterSpec{ControlPlaneEndpoint: clusterv1.APIEndpoint{Host: "c.example.com", Port: 6443}},

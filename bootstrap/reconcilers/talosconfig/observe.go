@@ -80,6 +80,9 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosConfi
 	}
 
 	seen.cluster, err = objects.Find[clusterv1.Cluster](ctx, r.Client, config.Namespace, seen.owner.clusterName)
+	if seen.cluster != nil && seen.owner.machine.FollowsControlPlane() {
+		seen.owner.machine.KubernetesVersion, err = r.Inputs.ControlPlaneVersion(ctx, seen.cluster)
+	}
 
 	return seen, err
 }

@@ -40,6 +40,7 @@ import (
 //
 //	TalosConfig                        itself
 //	Machine, MachinePool               the TalosConfig that its bootstrap.configRef names
+//	control-plane Machine              also the waiting ones of the cluster, which may follow its version
 //	Cluster                            the TalosConfigs of the cluster
 //	Secret with cluster-name label     the TalosConfig of its name; for a cluster's own secrets, the waiting ones of the cluster
 //	any Secret, metadata only          without the label the same; and the waiting ones whose TalosClusterConfig or patch refers to it
@@ -107,8 +108,15 @@ func ownedByPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
 
-func (r *Reconciler) forMachine(_ context.Context, machine *clusterv1.Machine) ([]client.ObjectKey, error) {
-	return referredConfig(machine.Namespace, machine.Spec.Bootstrap), nil
+func (r *Reconciler) forMachine(ctx context.Context, machine *clusterv1.Machine) ([]client.ObjectKey, error) {
+	own := referredConfig(machine.Namespace, machine.Spec.Bootstrap)
+	if !util.IsControlPlaneMachine(machine) {
+		return own, nil
+	}
+
+	waiting, err := r.configs(ctx, machine.Namespace, machine.Spec.ClusterName, isWaiting)
+
+	return append(own, waiting...), err
 }
 
 func (r *Reconciler) forMachinePool(_ context.Context, pool *clusterv1.MachinePool) ([]client.ObjectKey, error) {

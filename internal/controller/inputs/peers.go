@@ -9,10 +9,12 @@ import (
 	"slices"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // Member is a Machine of a cluster. Its contents are read-only.
@@ -37,6 +39,25 @@ func (r *Reader) IndexControlPlanes(ctx context.Context, indexer client.FieldInd
 
 		return nil
 	})
+}
+
+// ControlPlaneVersion returns the oldest Kubernetes version of a cluster's control-plane Machines, or "" if they have
+// none. A worker without a version boots it, because a kubelet must not be newer than any API server.
+func (r *Reader) ControlPlaneVersion(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+	members, err := r.members(ctx, cluster, r.controlPlanes)
+
+	var oldest version.Kubernetes
+
+	for _, member := range members {
+		own, parseErr := version.ParseKubernetes(member.Machine.Spec.Version)
+		counts := parseErr == nil && util.IsControlPlaneMachine(member.Machine)
+
+		if counts && (oldest.IsZero() || own.Compare(oldest) < 0) {
+			oldest = own
+		}
+	}
+
+	return oldest.String(), err
 }
 
 func (r *Reader) members(ctx context.Context, cluster *clusterv1.Cluster, options ...client.ListOption) ([]Member, error) {

@@ -174,6 +174,12 @@ func NewMachinePool(pool *clusterv1.MachinePool) Machine {
 	}
 }
 
+// FollowsControlPlane reports whether the machine is a worker without a version, which gets that of its control plane.
+// A MachinePool needs its own, because nothing upgrades its instances in place.
+func (m Machine) FollowsControlPlane() bool {
+	return m.KubernetesVersion == "" && m.Kind == KindMachine && !m.ControlPlane
+}
+
 // Role returns the machine's role in its cluster.
 func (m Machine) Role() bootstrapv1.MachineRole {
 	if m.ControlPlane {

@@ -132,8 +132,12 @@ func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string
 	// An earlier run may have changed spec.version, while the kubelet was only upgraded during this run.
 	old, now := before.Status.NodeInfo, after.Status.NodeInfo
 	newKubelet := old != nil && now != nil && old.KubeletVersion != now.KubeletVersion
+	follows := after.Spec.Version == ""
 
-	if before.Spec.Version != after.Spec.Version || (newKubelet && now.KubeletVersion == after.Spec.Version) {
+	switch {
+	case newKubelet && (follows || now.KubeletVersion == after.Spec.Version):
+		upgrades = append(upgrades, "Kubernetes "+now.KubeletVersion+" in place")
+	case !follows && before.Spec.Version != after.Spec.Version:
 		upgrades = append(upgrades, "Kubernetes "+after.Spec.Version+" in place")
 	}
 

@@ -3,6 +3,7 @@
 package up
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 )
 
 // pool is a TalosControlPlane or a MachineDeployment.
@@ -33,12 +35,16 @@ type pool struct {
 func poolsOf(set *manifest.Set) []pool {
 	var pools []pool
 
+	// A folder has one control plane, whose version a MachineDeployment without one follows.
+	var followed string
+
 	for _, tcp := range set.TalosControlPlanes {
+		followed = tcp.Spec.Version
 		pools = append(pools, pool{kindControlPlane, tcp.Name, tcp.Spec.Version, int(ptr.Deref(tcp.Spec.Replicas, 1)), tcp.Spec.Rollout.After})
 	}
 
 	for _, d := range set.MachineDeployments {
-		pools = append(pools, pool{kindDeployment, d.Name, d.Spec.Template.Spec.Version, int(ptr.Deref(d.Spec.Replicas, 1)), d.Spec.Rollout.After})
+		pools = append(pools, pool{kindDeployment, d.Name, cmp.Or(d.Spec.Template.Spec.Version, followed), int(ptr.Deref(d.Spec.Replicas, 1)), d.Spec.Rollout.After})
 	}
 
 	return pools
@@ -100,7 +106,9 @@ func (p *preview) addKubernetesUpgrades(now snapshot) {
 	for _, each := range poolsOf(p.after) {
 		for _, m := range now.machinesOf(manifest.Ref{Kind: each.kind, Name: each.name}) {
 			inPlace, changes := p.inPlace[consent.HostOf(m)]
-			if !changes || m.Spec.Version == each.version {
+			running := cmp.Or(m.Spec.Version, upgradepath.ReportedVersions(m).Kubernetes.String(), each.version)
+
+			if !changes || running == each.version {
 				continue
 			}
 
@@ -109,7 +117,7 @@ func (p *preview) addKubernetesUpgrades(now snapshot) {
 				how = "in place"
 			}
 
-			upgrade := fmt.Sprintf("Upgrade Kubernetes from %s to %s %s", m.Spec.Version, each.version, how)
+			upgrade := fmt.Sprintf("Upgrade Kubernetes from %s to %s %s", running, each.version, how)
 			upgrades[upgrade] = append(upgrades[upgrade], consent.HostOf(m))
 		}
 	}

@@ -166,7 +166,7 @@ func (model *Model) ContractOf(nodes []*Member) string {
 	return ""
 }
 
-// newWorkers returns an empty MachineDeployment for workers that join later.
+// newWorkers returns an empty MachineDeployment for workers that join later. They follow the control plane's version.
 func (model *Model) newWorkers(workers []*Member) []any {
 	if len(workers) == 0 {
 		return nil
@@ -186,7 +186,7 @@ func (model *Model) newWorkers(workers []*Member) []any {
 		RollingUpdate: clusterv1.MachineDeploymentRolloutStrategyRollingUpdate{MaxSurge: new(intstr.FromInt32(0)), MaxUnavailable: new(intstr.FromInt32(1))},
 	}
 	deployment.Spec.Template.Spec = clusterv1.MachineSpec{
-		ClusterName: model.Name, Version: workers[0].Kubernetes.String(),
+		ClusterName:       model.Name,
 		Bootstrap:         clusterv1.Bootstrap{ConfigRef: ReferenceTo(bootstrapv1.GroupVersion, inventory.KindTalosConfigTemplate, name)},
 		InfrastructureRef: ReferenceTo(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineTemplateKind, name),
 	}

@@ -198,6 +198,10 @@ func (c *fileComparison) addKeptMachines(diff *MachineDiff, old, subject *invent
 	kept.TalosConfig = old.TalosConfig.DeepCopy()
 	kept.TalosConfig.Status.ConfigContract = before.input.Contract.String()
 
+	if old.FollowsControlPlane && subject.ControlPlane != nil {
+		kept.Machine.KubernetesVersion = subject.ControlPlane.Spec.Version
+	}
+
 	side, _ := renderSide(c.after.renderer, &kept) // The forecast reports an error.
 	running := side.diffFromFiles(subject.Ref, before)
 

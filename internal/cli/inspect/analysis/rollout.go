@@ -64,13 +64,22 @@ func templateChanges(old, subject *inventory.Subject) (causes []string) {
 		}
 	}
 
-	add(old.Machine.KubernetesVersion != subject.Machine.KubernetesVersion, "Kubernetes version")
+	add(templateVersion(old) != templateVersion(subject), "Kubernetes version")
 	add(old.Template != subject.Template || !equality.Semantic.DeepEqual(old.TalosConfig.Spec, subject.TalosConfig.Spec), "bootstrap config")
 	add(old.Infrastructure != subject.Infrastructure, "infrastructure template")
 	add(old.FailureDomain != subject.FailureDomain, "failure domain")
 	add(hasNewRolloutAfter(old, subject), "rollout.after "+subject.RolloutAfter.UTC().Format(time.RFC3339))
 
 	return causes
+}
+
+// templateVersion returns the Kubernetes version in the template of a subject's owner, which Cluster API compares.
+func templateVersion(subject *inventory.Subject) string {
+	if subject.FollowsControlPlane {
+		return ""
+	}
+
+	return subject.Machine.KubernetesVersion
 }
 
 // hasNewRolloutAfter reports whether spec.rollout.after has moved to a later time, which triggers a rollout then.

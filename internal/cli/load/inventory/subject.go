@@ -42,6 +42,9 @@ type Subject struct {
 	// Machine holds the render inputs. A machine derived from a template is named "<owner>-template".
 	Machine machineconfig.Machine
 
+	// FollowsControlPlane is true if the template has no Kubernetes version, so that Machine has that of ControlPlane.
+	FollowsControlPlane bool
+
 	// Cluster is the Cluster of the machine.
 	Cluster *clusterv1.Cluster
 
@@ -315,6 +318,11 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	subject.RolloutAfter = o.rolloutAfter
 	subject.ControlPlane = ControlPlaneOf(set, cluster)
 	subject.Resolution = set.ResolutionOf(cluster)
+
+	if o.machine.FollowsControlPlane() && subject.ControlPlane != nil {
+		subject.FollowsControlPlane = true
+		subject.Machine.KubernetesVersion = subject.ControlPlane.Spec.Version
+	}
 
 	// The TalosHost may be newer than the Machine's copy of its values.
 	if host := subject.Host(set); host != nil {

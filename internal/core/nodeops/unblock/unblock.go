@@ -151,9 +151,9 @@ func (in *Input) failsPreflight(set *clusterv1.MachineSet) bool {
 }
 
 // mayJoin reports whether the kubelet of a new Machine would be within the skew policy. A Machine without a version
-// gets that of the control plane's spec.
+// gets the one that the control plane runs.
 func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
-	own := cmp.Or(set.Spec.Template.Spec.Version, in.ControlPlane.Spec.Version)
+	own := cmp.Or(set.Spec.Template.Spec.Version, in.running())
 	kubelet, kubeletErr := version.ParseKubernetes(own)
 	running, runningErr := version.ParseKubernetes(in.running())
 

@@ -138,7 +138,7 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 		"no upgrade":                     {edits: []edit{upgraded}},
 		"no control plane":               {edits: []edit{noMachines}},
 		"the user's annotation stays":    {edits: []edit{userSkips("All"), noWindows}},
-		"workers follow the spec":        {edits: []edit{noVersion}, warning: "set its version to " + running},
+		"workers without a version":      {edits: []edit{noVersion}, skip: old},
 
 		"the user's annotation replaces Ichor's": {edits: []edit{ichorSkips, userSkips("All"), noWindows}},
 		"it is removed during the wait":          {edits: []edit{ichorSkips, userSkips("")}, skip: old},

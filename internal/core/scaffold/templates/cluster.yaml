@@ -230,7 +230,7 @@ spec:
   template:
     spec:
       clusterName: {{quote .Name}}
-      version: {{.KubernetesVersion}}
+      # Without a version, the workers follow the TalosControlPlane, and are upgraded in place.
       bootstrap:
         configRef:
           apiGroup: bootstrap.ichor.maesh.dev
