@@ -40,6 +40,7 @@ func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 	s.Install.Cluster = s.cluster
 	s.Install.SchematicProblem = schedule.CheckSchematics(clusterConfig).Message
 	s.Install.Config = talos.DescribeConfig(s.config())
+	s.Install.Target = talos.InstallTarget(s.config(), s.Node)
 
 	var consent volumes.Consent
 

@@ -28,6 +28,13 @@ func SelectedDisks(config []byte, node hosts.Node) (hosts.Disks, volumes.Consent
 	return hosts.Disks{System: system.Description, Installed: system.System, Volumes: strings.Join(lines, "\n")}, volumes.ConsentFor(placements)
 }
 
+// InstallTarget returns how a config selects the install disk of a host in maintenance mode.
+func InstallTarget(config []byte, node hosts.Node) hosts.Target {
+	selector, ignored := volumes.InstallTarget(config, disksOf(node))
+
+	return hosts.Target{Selector: selector, Ignored: ignored.Description}
+}
+
 // Disks returns the disks of a running node.
 func (n *Nodes) Disks(ctx context.Context, machine string) ([]volumes.Disk, error) {
 	var node hosts.Node

@@ -72,14 +72,15 @@ func UpdatesInPlace(spec *controlplanev1.TalosControlPlaneSpec, machine *cluster
 }
 
 // ConfigChangesInPlace reports whether a running node is certain to get from one TalosConfig spec to another. Cluster
-// API has no fallback once it has started an update, so only the installer image may differ. Other patches may hold an
-// impossible change, the platform decides whether there is an install section, and a node that boots a UKI cannot get
-// new kernel arguments.
+// API has no fallback once it has started an update, so only the installer image may differ, and the fields that only a
+// first install reads. Other patches may hold an impossible change, the platform decides whether there is an install
+// section, and a node that boots a UKI cannot get new kernel arguments.
 func ConfigChangesInPlace(current, desired *bootstrapv1.TalosConfigSpec) bool {
 	differences := configDifferences(desired, Stored{Config: &bootstrapv1.TalosConfig{Spec: *current}})
+	certain := []string{"talosConfigSpec.install.image", "talosConfigSpec.install.disk", "talosConfigSpec.install.diskSelector", "talosConfigSpec.install.wipe"}
 
 	return current.ConfigContract == desired.ConfigContract && slices.Equal(current.PatchRefs, desired.PatchRefs) &&
-		!slices.ContainsFunc(differences, func(d Difference) bool { return d.Field != "talosConfigSpec.install.image" })
+		!slices.ContainsFunc(differences, func(d Difference) bool { return !slices.Contains(certain, d.Field) })
 }
 
 func allInPlace(differences []Difference) bool {

@@ -23,6 +23,8 @@ type Install struct {
 	// Disks are those of the host that the config writes to.
 	Disks Disks
 
+	Target Target
+
 	// Unconfirmed is set while a volume waits for the user to name its disk.
 	Unconfirmed Status
 
@@ -44,6 +46,15 @@ type Install struct {
 
 	// AllowUnknownMinor is that of spec.talos.
 	AllowUnknownMinor string
+}
+
+// Target is how a config selects the disk for Talos.
+type Target struct {
+	// Selector is a device path or an expression, or empty.
+	Selector string
+
+	// Ignored describes the selected disk if Talos is on another, where it would stay.
+	Ignored string
 }
 
 // Data is the state of a Machine's bootstrap data.
@@ -115,6 +126,9 @@ func (s Snapshot) whyInstallWouldFail() Status {
 		return s.unsuitable("would get hostname %s, which TalosHost %s has too; give each its own", install.Config.Hostname, install.SameHostname)
 	case install.SameAddress != "":
 		return s.unsuitable("would get the address of TalosHost %s as a static one; correct its patch", install.SameAddress)
+	case s.ignoresNewInstallDisk():
+		return s.unsuitable("has Talos on %s, where it would stay, but its config selects %s. To move Talos, choose the reset entry in the "+
+			"host's boot menu, and boot the ISO again. Otherwise select the first disk", install.Disks.System, install.Target.Ignored)
 	case s.Node.needsNoInstall():
 		return Status{}
 	case s.Record.Schematic != "" && !slices.Contains(install.Schematics, s.Record.Schematic):
@@ -124,6 +138,12 @@ func (s Snapshot) whyInstallWouldFail() Status {
 	default:
 		return Status{}
 	}
+}
+
+// ignoresNewInstallDisk reports whether the config asks for Talos on another disk than the one that has it. The selector
+// of the host's last config asks for nothing new, even if the device paths have swapped since.
+func (s Snapshot) ignoresNewInstallDisk() bool {
+	return s.Install.Target.Ignored != "" && s.Install.Target.Selector != s.Record.InstallDisk
 }
 
 // awaitedSchematic returns the ID of the installer's schematic while its registration has a problem, or "".

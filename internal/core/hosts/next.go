@@ -130,6 +130,7 @@ func (s Snapshot) install() Decision {
 	s.Record.SystemUUID = s.Node.SystemUUID
 	s.Record.Container = s.Node.InContainer()
 	s.Record.Disks = s.Install.Disks
+	s.Record.InstallDisk = s.Install.Target.Selector
 	s.Record.Attempts.Boot = s.Node.Boot
 
 	return s.call(ApplyConfig, s.starting())
@@ -265,7 +266,7 @@ func (s Snapshot) call(call Call, status Status) Decision {
 }
 
 func (s Snapshot) free() Decision {
-	s.Record = Record{Phase: infrastructurev1.HostAvailable, SystemUUID: s.Record.SystemUUID}
+	s.Record = Record{Phase: infrastructurev1.HostAvailable, SystemUUID: s.Record.SystemUUID, InstallDisk: s.Record.InstallDisk}
 
 	return s.available()
 }

@@ -23,6 +23,9 @@ type Record struct {
 	// SystemUUID is the one that the host reported when it was last available. It outlives claims.
 	SystemUUID string `json:"systemUUID,omitempty"`
 
+	// InstallDisk is the Target's selector in the last config that was sent. It outlives claims, as the installation does.
+	InstallDisk string `json:"installDisk,omitempty"`
+
 	// NodeName is the name under which the host's kubelet registers.
 	NodeName string `json:"nodeName,omitempty"`
 

@@ -50,8 +50,8 @@ func TestWorkerWhoseChangesAreOnlyReportedKeepsItsWholeGroup(t *testing.T) {
 }
 
 // Cluster API asks whether a worker's TalosConfig can be updated in place. Each case changes one field of an empty
-// spec. Only a new installer image is accepted, so any other change replaces the Machine.
-func TestOnlyTheInstallerImageOfATalosConfigChangesInPlace(t *testing.T) {
+// spec. A new installer image is accepted, but a first install disk is not: it makes the config install Talos.
+func TestOnlyTheInstallerImageOfATalosConfigWithoutADiskChangesInPlace(t *testing.T) {
 	for name, test := range map[string]struct {
 		desired  bootstrapv1.TalosConfigSpec
 		accepted bool
@@ -67,6 +67,21 @@ func TestOnlyTheInstallerImageOfATalosConfigChangesInPlace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			update := inplace.Update{Current: &bootstrapv1.TalosConfigSpec{}, Desired: &test.desired, Workers: []inplace.Worker{{}}}
 			NewWithT(t).Expect(inplace.Accepts(&controlplanev1.TalosControlPlane{}, update)).To(Equal(test.accepted), name)
+		})
+	}
+}
+
+// A host keeps Talos on its disk, so replacing its Machine for another install disk would erase it for nothing.
+func TestAnotherInstallDiskReplacesNoWorker(t *testing.T) {
+	for name, install := range map[string]bootstrapv1.InstallSpec{
+		"another path": {Disk: "/dev/sdb"},
+		"a selector":   {DiskSelector: `disk.transport == "nvme"`},
+		"wipe":         {Disk: "/dev/sda", Wipe: new(true)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			current := &bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Disk: "/dev/sda"}}
+			update := inplace.Update{Current: current, Desired: &bootstrapv1.TalosConfigSpec{Install: install}, Workers: []inplace.Worker{{}}}
+			NewWithT(t).Expect(inplace.Accepts(&controlplanev1.TalosControlPlane{}, update)).To(BeTrue())
 		})
 	}
 }
