@@ -17,14 +17,15 @@ func newUninstallHooksCommand(streams genericiooptions.IOStreams) *cobra.Command
 	command := &cobra.Command{
 		Use:   "uninstall-hooks",
 		Short: "Remove Ichor's deletion hooks from Machines after uninstalling Ichor",
-		Long: `Remove Ichor's storage, gate, after-reboot and etcd deletion hooks from the Machines of a management cluster.
+		Long: `Remove Ichor's storage, gate, after-reboot and etcd deletion hooks from the Machines of a management cluster,
+and its finalizers from TalosControlPlanes, TalosHostMachines and TalosHosts.
 
 Run it after removing the control-plane provider, which would add the hooks again. Afterwards, deleting a Machine
 neither evacuates its volumes nor removes its etcd member.
 
 With --all-namespaces and without --cluster, it also deletes the ExtensionConfig of Ichor's runtime extension.
 
-Exit status: 0 done, 1 a Machine that is being deleted was skipped, 2 error.`,
+Exit status: 0 done, 1 an object that is being deleted was skipped, 2 error.`,
 		Example: "  clusterctl ichor uninstall-hooks --all-namespaces --dry-run",
 		Args:    cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -38,10 +39,10 @@ Exit status: 0 done, 1 a Machine that is being deleted was skipped, 2 error.`,
 	}
 
 	flags := command.Flags()
-	flags.StringVar(&o.Cluster, "cluster", "", "only change the Machines of this Cluster")
-	flags.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "change Machines in all namespaces")
-	flags.BoolVar(&o.DryRun, "dry-run", false, "list the hooks without removing them")
-	flags.BoolVar(&o.IncludeDeleting, "include-deleting", false, "also release Machines that are being deleted, which can destroy data")
+	flags.StringVar(&o.Cluster, "cluster", "", "only change the objects of this Cluster")
+	flags.BoolVarP(&o.AllNamespaces, "all-namespaces", "A", false, "change objects in all namespaces")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "list the hooks and finalizers without removing them")
+	flags.BoolVar(&o.IncludeDeleting, "include-deleting", false, "also release objects that are being deleted, which can destroy data")
 	connection = addConnectionFlags(command)
 
 	return command

@@ -47,6 +47,17 @@ const HadAddressAnnotation = "controlplane.ichor.maesh.dev/had-address"
 // Machine outdated.
 const InfrastructureTemplateAnnotation = "controlplane.ichor.maesh.dev/infrastructure-template"
 
+// BlockMoveAnnotation is clusterctl's. Ichor sets it to BlockMoveValue on a Machine whose node operation runs, and
+// removes it once the Cluster is paused and no call to the node is in flight.
+const (
+	BlockMoveAnnotation = "clusterctl.cluster.x-k8s.io/block-move"
+	BlockMoveValue      = "ichor"
+)
+
+// DrainAllowedAnnotation, with any value, records that Ichor has let Cluster API drain a deleted Machine. A move drops
+// the deletion but not the annotation, which then makes Ichor uncordon the Node.
+const DrainAllowedAnnotation = "controlplane.ichor.maesh.dev/drain-allowed"
+
 // SkipsPreflightChecksAnnotation, with any value, records that Ichor has set Cluster API's skip-preflight-checks
 // annotation on a MachineSet while a Kubernetes upgrade waits. Ichor removes both when the wait ends.
 const SkipsPreflightChecksAnnotation = "controlplane.ichor.maesh.dev/skips-preflight-checks"

@@ -2,6 +2,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - deletion_guard.yaml
+- control_plane_ref.yaml
 - foreground_deletion.yaml
 configurations:
 - kustomizeconfig.yaml

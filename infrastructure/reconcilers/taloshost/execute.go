@@ -82,6 +82,8 @@ func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error
 
 	if record.ClaimedBy() == "" || (s.Claimant.HostMachine == hosts.Missing && !changed.DeletionTimestamp.IsZero()) {
 		controllerutil.RemoveFinalizer(changed, infrastructurev1.Finalizer)
+	} else if changed.DeletionTimestamp.IsZero() {
+		controllerutil.AddFinalizer(changed, infrastructurev1.Finalizer) // uninstall-hooks removes it
 	}
 
 	if equality.Semantic.DeepEqual(changed.ObjectMeta, s.host.ObjectMeta) {

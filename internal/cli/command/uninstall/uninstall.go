@@ -24,13 +24,13 @@ import (
 
 // Options configure the uninstall-hooks command.
 type Options struct {
-	// Cluster limits the command to the Machines of one Cluster.
+	// Cluster limits the command to the objects of one Cluster.
 	Cluster string
 
 	AllNamespaces, DryRun, IncludeDeleting bool
 }
 
-// Run removes the hooks in a management cluster, and prints each change.
+// Run removes the hooks and finalizers in a management cluster, and prints each change.
 func (o *Options) Run(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
 	// Unregister first: an unreachable extension stops Cluster API's webhooks, without which no Machine can be changed.
 	if o.AllNamespaces && o.Cluster == "" {
@@ -39,7 +39,7 @@ func (o *Options) Run(ctx context.Context, c client.Client, namespace string, ou
 		}
 	}
 
-	return o.removeAll(ctx, c, namespace, out)
+	return errors.Join(o.removeAll(ctx, c, namespace, out), o.removeFinalizers(ctx, c, namespace, out))
 }
 
 func (o *Options) removeAll(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
@@ -55,7 +55,7 @@ func (o *Options) removeAll(ctx context.Context, c client.Client, namespace stri
 	}
 
 	machines := slices.DeleteFunc(list.Items, func(m clusterv1.Machine) bool {
-		return len(Hooks(&m)) == 0 || (o.Cluster != "" && m.Spec.ClusterName != o.Cluster)
+		return len(holds(&m)) == 0 || (o.Cluster != "" && m.Spec.ClusterName != o.Cluster)
 	})
 	if len(machines) == 0 {
 		_, err := fmt.Fprintf(out, "No matching Machine in %s has Ichor's hooks\n", scope)
@@ -89,7 +89,7 @@ func (o *Options) remove(ctx context.Context, c client.Client, key client.Object
 		return console.Finding(fmt.Errorf("skipped Machine %s, which is being deleted: move its volumes and etcd member, then use --include-deleting", key))
 	}
 
-	hooks := Hooks(machine)
+	hooks := holds(machine)
 	verb := "would remove"
 
 	if !o.DryRun {
@@ -108,6 +108,15 @@ func (o *Options) remove(ctx context.Context, c client.Client, key client.Object
 	_, err := fmt.Fprintf(out, "Machine %s: %s %s\n", key, verb, strings.Join(hooks, ", "))
 
 	return err
+}
+
+// holds returns the annotations with which Ichor holds up a Machine's deletion or move.
+func holds(machine *clusterv1.Machine) []string {
+	if machine.Annotations[controlplanev1.BlockMoveAnnotation] == controlplanev1.BlockMoveValue {
+		return append(Hooks(machine), controlplanev1.BlockMoveAnnotation)
+	}
+
+	return Hooks(machine)
 }
 
 // Hooks returns the annotations of Ichor's deletion hooks that a Machine has.
