@@ -103,13 +103,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	err = r.syncHooks(ctx, seen)
 	if cluster.DeletionTimestamp.IsZero() {
-		err = errors.Join(err, r.reportUnchecked(ctx, seen), r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverStorage(ctx, seen))
+		err = errors.Join(err, r.reportUnchecked(ctx, seen), r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverStorage(ctx, seen),
+			r.uncordonSurvivors(ctx, seen))
 	}
 
 	switch {
 	case err != nil:
 		return retry.OnConflict(ctrl.Result{}, err)
-	case seen.awaitsRebuilds, seen.memo.recovering:
+	case seen.awaitsRebuilds, seen.awaitsOperation, seen.memo.recovering:
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
 	case seen.awaitsData:
 		return ctrl.Result{RequeueAfter: r.HealthInterval}, nil

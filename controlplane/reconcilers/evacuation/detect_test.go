@@ -16,6 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
+// released matches the annotations of a deleted Machine whose hooks are removed.
+var released = Equal(map[string]string{controlplanev1.DrainAllowedAnnotation: ""})
+
 // While a cluster has no local volumes, its Machines carry only a standby hook. Deleting a Machine checks for volumes
 // again: it gets both deletion hooks if one is found, and none otherwise. If the check fails, the standby hook stays,
 // unless the workload API is known to be down.
@@ -30,9 +33,9 @@ func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T)
 		hooks     OmegaMatcher
 	}{
 		"a volume was just bound":                        {remote: newClient(volume, claim), nodeReady: metav1.ConditionTrue, hooks: bothHooks},
-		"there is still no data":                         {remote: newClient(), nodeReady: metav1.ConditionTrue, hooks: BeEmpty()},
+		"there is still no data":                         {remote: newClient(), nodeReady: metav1.ConditionTrue, hooks: released},
 		"one request fails":                              {remote: unreachableAPI(), nodeReady: metav1.ConditionTrue, hooks: standbyHook},
-		"the API stays down, as NodeReady Unknown shows": {remote: unreachableAPI(), nodeReady: metav1.ConditionUnknown, hooks: BeEmpty()},
+		"the API stays down, as NodeReady Unknown shows": {remote: unreachableAPI(), nodeReady: metav1.ConditionUnknown, hooks: released},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
@@ -78,7 +81,7 @@ func TestDeletionWaitsForTheFirstSearch(t *testing.T) {
 	r.ClusterCache = &connectedCache{remote: newClient()}
 
 	machine, _ = reconcileAndGetMachine(t, r)
-	g.Expect(machine.Annotations).To(BeEmpty())
+	g.Expect(machine.Annotations).To(released)
 }
 
 // The Cluster has another provider's control plane, and the Machine's node has a local volume. The Machine gets storage

@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // pass holds the reads from which all deletions of one reconcile are decided. remote is nil only if the state is unreadable.
@@ -40,6 +41,9 @@ type pass struct {
 	lease  *disruption.Lease
 	remote client.Client
 	state  *longhorn.State
+
+	// cluster is the storage that the decisions are based on.
+	cluster storage.Cluster
 
 	// checked is the time of the oldest fact.
 	checked time.Time
@@ -67,7 +71,9 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 		}
 
 		if err != nil {
-			return report(ctx, r.Client, r.Recorder, machine, storage.DeletionDecision{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
+			message := err.Error() + ". " + storage.UncheckedWayOut(machine)
+
+			return report(ctx, r.Client, r.Recorder, machine, storage.DeletionDecision{Reason: controlplanev1.StorageUnknownReason, Message: message})
 		}
 	}
 
@@ -76,6 +82,7 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 
 	var errs []error
 	for i, decision := range decisions {
+		decision.Message = prose.JoinNonEmpty(". ", decision.Message, p.wayOut(seen.deleted[i], deletions[i].Request, decision.Reason))
 		errs = append(errs, p.execute(ctx, seen.deleted[i], deletions[i], decision))
 	}
 
@@ -95,6 +102,8 @@ func (r *Reconciler) plan(
 		p.checked = now.Add(-state.Age())
 
 		cluster := seen.enforced.Cluster(checks.Inputs{Longhorn: state, Source: reader.Source(ctx), Now: now, RollCall: r.rollCall(ctx, seen.cluster)})
+		p.cluster = cluster
+
 		for i, identity := range identities {
 			deletions[i].Request.Node = identity.Find(cluster.Nodes)
 		}
@@ -106,7 +115,7 @@ func (r *Reconciler) plan(
 
 	p.remote, err = workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
 	if err != nil {
-		return p, decide(longhorn.Unreadable(err))
+		return p, decide(longhorn.Unreachable(err))
 	}
 
 	namespace := deletions[0].Request.Policy.Namespace
@@ -117,6 +126,19 @@ func (r *Reconciler) plan(
 	}
 
 	return p, decisions
+}
+
+// wayOut returns how the user can end a hold with this reason, or "" if the deletion advances by itself.
+func (p *pass) wayOut(machine *clusterv1.Machine, request storage.Request, reason string) string {
+	switch reason {
+	case controlplanev1.StorageUnknownReason:
+		return storage.UncheckedWayOut(machine)
+	case controlplanev1.StorageEvacuationBlockedReason, controlplanev1.StorageEvacuationStalledReason,
+		controlplanev1.StorageWaitingForCapacityReason, controlplanev1.StorageUnsafeReason:
+		return storage.WayOut(machine, p.cluster.Guards(request.Policy), request)
+	default:
+		return ""
+	}
 }
 
 // readLease returns the lease without the entries of Machines that no longer exist. It reads live if a deletion depends on it.
@@ -176,6 +198,7 @@ func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storag
 		return err
 	} else if err != nil {
 		decision = storage.DeletionDecision{Reason: controlplanev1.StorageEvacuationBlockedReason, Message: "Retrying after an error; if it persists, check longhorn-manager: " + err.Error()}
+		decision.Message += ". " + storage.UncheckedWayOut(machine)
 
 		return errors.Join(err, report(ctx, p.client, p.recorder, machine, decision))
 	}

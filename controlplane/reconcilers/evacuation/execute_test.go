@@ -247,14 +247,17 @@ func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
 	g.Expect(r.readLease(t.Context(), seen)).Error().To(MatchError(errUnreachable), "the live APIReader is used")
 }
 
-// A user can delete a Node too, so a remediated Machine without one is gone only if its infrastructure is also reported
-// as not ready.
+// A stopped machine fails its health check, is not ready, and may lose its Node. Only its provider can say that it is gone.
 func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
 	const remediated, nodeDeleted = `{type: HealthCheckSucceeded, status: "False"}`, "{type: NodeReady, reason: " + clusterv1.MachineNodeDeletedReason + "}"
 
 	for list, gone := range map[string]bool{
 		remediated: false, nodeDeleted: false,
-		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: "False"}`:           true,
+		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: "False"}`:           false,
+		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, reason: InstanceStopped}`:   false,
+		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, reason: InstanceNotFound}`:  false,
+		"{type: InfrastructureReady, reason: InstanceTerminated}":                                   true,
+		"{type: InfrastructureReady, reason: InstanceDeleted}":                                      true,
 		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: Unknown}`:           false,
 		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: "True"}`:            false,
 		"{type: InfrastructureReady, reason: " + clusterv1.MachineInfrastructureDeletedReason + "}": true,

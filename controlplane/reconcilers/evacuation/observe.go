@@ -49,6 +49,9 @@ type observation struct {
 	// awaitsRebuilds is true while a reboot or deletion may depend on the rebuild of a degraded volume.
 	awaitsRebuilds bool
 
+	// awaitsOperation is true while a Node is to be uncordoned after its node operation.
+	awaitsOperation bool
+
 	// secondCluster is true while what is read about the storage may be from before an etcd restore.
 	secondCluster bool
 

@@ -89,6 +89,10 @@ func setHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, 
 		}
 	}
 
+	if !present && !machine.DeletionTimestamp.IsZero() {
+		values[controlplanev1.DrainAllowedAnnotation] = new("")
+	}
+
 	return patchHooks(ctx, c, machine, values)
 }
 

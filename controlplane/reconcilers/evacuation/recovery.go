@@ -21,7 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// recoverStorage restores the Longhorn nodes that new Machines inherit by name, and has degraded volumes rebuilt. To
+// recoverStorage restores the Longhorn nodes of Machines that are not being deleted, and has degraded volumes rebuilt. To
 // save requests, it does nothing while the joined Machines equal memo.checked, which it sets once nothing is pending.
 func (r *Reconciler) recoverStorage(ctx context.Context, seen *observation) error {
 	if seen.awaitsRebuilds {
@@ -116,7 +116,7 @@ func (o *observation) joined() []types.UID {
 
 // advanceRecovery makes the Longhorn changes that are due, and records in the memo whether more are pending.
 func (r *Reconciler) advanceRecovery(ctx context.Context, seen *observation, remote client.Client) error {
-	replaced, err := longhornapi.RestoreReplaced(ctx, remote)
+	replaced, err := longhornapi.RestoreReplaced(ctx, remote, seen.stayingNodes().UnsortedList()...)
 	seen.memo.recovering = seen.memo.recovering || replaced
 
 	if err != nil {

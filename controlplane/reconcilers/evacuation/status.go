@@ -25,9 +25,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// maxEventNote keeps a message within the API server's limit of 1 KiB for an event.
-const maxEventNote = 1000
-
 // progress records when an evacuation last advanced.
 type progress struct {
 	value [2]int
@@ -90,7 +87,7 @@ func report(ctx context.Context, c client.Client, recorder events.EventRecorder,
 
 	if conditions.GetReason(current, condition.Type) != decision.Reason {
 		ctrl.LoggerFrom(ctx).Info(decision.Message, "Machine", klog.KObj(machine), "reason", decision.Reason)
-		recorder.Eventf(updated, nil, reasons.Of(decision.Reason).EventType(), decision.Reason, "Evacuate", "%s", prose.ShortenTo(decision.Message, maxEventNote))
+		recorder.Eventf(updated, nil, reasons.Of(decision.Reason).EventType(), decision.Reason, "Evacuate", "%s", storage.BriefHold(machine, decision.Message))
 	}
 
 	return nil

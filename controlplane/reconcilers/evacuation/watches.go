@@ -94,7 +94,7 @@ func withoutOperation(annotations map[string]string) map[string]string {
 	for _, name := range []string{
 		controlplanev1.OperationAnnotation, controlplanev1.OperationHistoryAnnotation, clusterv1.MachineSkipRemediationAnnotation,
 		bootstrapv1.RunningInputsAnnotation, bootstrapv1.RunningHashAnnotation, bootstrapv1.RunningFingerprintAnnotation,
-		controlplanev1.LastKnownNodeAnnotation,
+		controlplanev1.LastKnownNodeAnnotation, controlplanev1.BlockMoveAnnotation,
 	} {
 		delete(rest, name)
 	}

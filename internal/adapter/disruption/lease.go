@@ -13,6 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // Label marks the ConfigMaps that the control-plane manager caches, which include all leases.
@@ -166,8 +168,8 @@ func (l *Lease) Replace(ctx context.Context, writer client.Writer, release []str
 	return nil
 }
 
-// Prune releases the entries of Machines that no longer exist. It confirms each absence from the cache with a live
-// read. Do not call it for a paused Cluster: a move may not have created the Machines yet.
+// Prune releases the entries of Machines that no longer exist, and of deletions that a move or a restore has dropped. It
+// confirms each with a live read. Do not call it for a paused Cluster: a move may not have created the Machines yet.
 func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Reader) error {
 	var gone []string
 
@@ -176,12 +178,12 @@ func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Rea
 		machine := &clusterv1.Machine{}
 
 		err := cached.Get(ctx, key, machine)
-		if apierrors.IsNotFound(err) {
+		if apierrors.IsNotFound(err) || (err == nil && entry.isDroppedDeletionOf(machine)) {
 			err = live.Get(ctx, key, machine)
 		}
 
 		switch {
-		case apierrors.IsNotFound(err):
+		case apierrors.IsNotFound(err), err == nil && entry.isDroppedDeletionOf(machine):
 			gone = append(gone, name)
 		case err != nil:
 			return fmt.Errorf("read Machine %s of operation %s: %w", name, entry.Operation, err)
@@ -189,6 +191,15 @@ func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Rea
 	}
 
 	return l.Release(ctx, cached, gone...)
+}
+
+// isDroppedDeletionOf reports whether the entry is for the deletion of a Machine that is not being deleted. A control
+// plane takes the entry before it deletes one of its Machines, and so releases an unused one itself.
+func (e Entry) isDroppedDeletionOf(machine *clusterv1.Machine) bool {
+	owner := metav1.GetControllerOfNoCopy(machine)
+	ofControlPlane := owner != nil && owner.APIVersion == controlplanev1.GroupVersion.String()
+
+	return e.Operation == Deletion && machine.DeletionTimestamp.IsZero() && !ofControlPlane
 }
 
 // Save creates a new ConfigMap or updates one that was read. It returns a conflict error if another writer was first.

@@ -62,7 +62,7 @@ func (c *Cache) State(ctx context.Context, cluster client.ObjectKey, namespace s
 
 	source, err := connect()
 	if err != nil {
-		return longhorn.Unreadable(err)
+		return longhorn.Unreachable(err)
 	}
 
 	a, unavailable := source.open(ctx, namespace)

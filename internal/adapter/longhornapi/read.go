@@ -118,8 +118,12 @@ func diagnose(ctx context.Context, reader client.Reader, cause error) *longhorn.
 		return confirmAbsence(ctx, reader)
 	}
 
+	if err != nil {
+		return longhorn.Unreachable(cause)
+	}
+
 	var crd apiextensionsv1.CustomResourceDefinition
-	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &crd) != nil {
 		return longhorn.Unreadable(cause)
 	}
 

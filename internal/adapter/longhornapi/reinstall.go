@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,8 +21,8 @@ import (
 
 // RestoreReplaced restores each Longhorn node that was changed for an earlier Kubernetes Node of the same name, which
 // would otherwise never receive replicas. It first lists that Node's disks in longhorn.PreviousDisksAnnotation. It
-// reports whether it found such a node.
-func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error) {
+// reports whether it found such a node. It also restores the Nodes named in staying, which no deletion removes.
+func RestoreReplaced(ctx context.Context, c client.Client, staying ...string) (found bool, _ error) {
 	err := forEach(ctx, c, nodeKind, func(object *unstructured.Unstructured) error {
 		record, err := recordOf(object)
 		if err != nil {
@@ -31,8 +32,15 @@ func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error)
 		}
 
 		node := &corev1.Node{}
-		if err := c.Get(ctx, client.ObjectKey{Name: object.GetName()}, node); err != nil || node.UID == record.NodeUID {
+		if err := c.Get(ctx, client.ObjectKey{Name: object.GetName()}, node); err != nil {
 			return client.IgnoreNotFound(err)
+		}
+
+		switch sameNode := node.UID == record.NodeUID; {
+		case sameNode && slices.Contains(staying, node.Name):
+			return Restore(ctx, c, object.GetNamespace(), node.Name)
+		case sameNode:
+			return nil
 		}
 
 		found = true

@@ -70,6 +70,15 @@ func Uncordon(ctx context.Context, c client.Client, name string) error {
 	}))
 }
 
+// MakeSchedulable uncordons a Node, whoever has cordoned it.
+func MakeSchedulable(ctx context.Context, c client.Client, name string) error {
+	return client.IgnoreNotFound(patchNode(ctx, c, "uncordon", name, func(node *corev1.Node, changes []string) []string {
+		node.Spec.Unschedulable = false
+
+		return changes
+	}))
+}
+
 func isRebootPending(taint corev1.Taint) bool { return taint.Key == controlplanev1.RebootPendingTaint }
 
 // RebootPending reports whether a Node has the taint of SetRebootPending.

@@ -38,7 +38,7 @@ func (s Storage) Cached(ctx context.Context, namespace string) *longhorn.State {
 func (s Storage) Fresh(ctx context.Context, namespace string) *longhorn.State {
 	source, err := s.source(ctx)
 	if err != nil {
-		return longhorn.Unreadable(err)
+		return longhorn.Unreachable(err)
 	}
 
 	return source.Read(ctx, namespace)
@@ -53,7 +53,7 @@ func (s Storage) Source(ctx context.Context) storage.Source {
 func ReadStorage(ctx context.Context, management client.Reader, cluster client.ObjectKey) *longhorn.State {
 	source, err := StorageSource(ctx, management, cluster)
 	if err != nil {
-		return longhorn.Unreadable(err)
+		return longhorn.Unreachable(err)
 	}
 
 	return source.Read(ctx, storage.LonghornDefaultNamespace)

@@ -6,6 +6,7 @@ package storageguard
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -87,12 +88,12 @@ func RequestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage,
 	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing), Gone: isGone(machine)}.WithAnnotations(machine.Annotations), err
 }
 
-// isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A
-// user can do that too, so the infrastructure must not be ready either. An unreachable Node may still have its disks.
-func isGone(machine *clusterv1.Machine) bool {
-	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
-	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason
-	failedHealthCheck := conditions.IsFalse(machine, clusterv1.MachineHealthCheckSucceededCondition)
+// destroyedReasons are the reasons of a Machine's InfrastructureReady condition that prove the end of its machine: the
+// infrastructure object was deleted, or the provider for AWS or OpenStack says so. Providers also report "not found"
+// after a failed request, and a cloud controller manager may delete the Node of a machine that has only stopped.
+var destroyedReasons = []string{clusterv1.MachineInfrastructureDeletedReason, "InstanceTerminated", "InstanceDeleted"}
 
-	return infrastructureDeleted || (failedHealthCheck && nodeDeleted && conditions.IsFalse(machine, clusterv1.MachineInfrastructureReadyCondition))
+// isGone reports whether the machine is known to be destroyed. One that is off or unreachable still has its disks.
+func isGone(machine *clusterv1.Machine) bool {
+	return slices.Contains(destroyedReasons, conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition))
 }

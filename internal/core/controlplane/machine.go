@@ -54,7 +54,7 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 		out.Deletion = deletionOf(machine)
 
 		if c := storage.Hold(machine); c != nil {
-			out.StorageBlocker = c.Message
+			out.StorageBlocker = storage.BriefHold(machine, c.Message)
 			out.NeedsStorageNode = c.Reason == controlplanev1.StorageWaitingForCapacityReason
 		}
 	}

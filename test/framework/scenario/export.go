@@ -31,8 +31,8 @@ func (s *Scenario) Export(kinds ...schema.GroupVersionKind) (objects []unstructu
 	return objects
 }
 
-// Import creates exported objects with new UIDs and no status, and then unpauses the Cluster. Owners must come before
-// their dependents.
+// Import creates exported objects with new UIDs and no status or deletion, and then unpauses the Cluster. Owners must
+// come before their dependents.
 func (s *Scenario) Import(to *stage.Stage, objects []unstructured.Unstructured) {
 	s.t.Helper()
 
@@ -49,6 +49,8 @@ func (s *Scenario) Import(to *stage.Stage, objects []unstructured.Unstructured) 
 		object.SetUID("")
 		object.SetResourceVersion("")
 		object.SetManagedFields(nil)
+		object.SetDeletionTimestamp(nil)
+		object.SetDeletionGracePeriodSeconds(nil)
 		delete(object.Object, "status")
 
 		if object.GetKind() == "Cluster" {

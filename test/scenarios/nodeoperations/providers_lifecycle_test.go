@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -102,9 +103,21 @@ func (l lifecycle) untouched() {
 // API server, so that the invariants still see them, and the managers restart, so that they remember nothing. Source:
 // Cluster API, objectMover.move.
 func (c *cluster) moveObjects() {
+	c.pauseForMove()
+	c.Import(c.Stage, c.takeObjects())
+}
+
+func (c *cluster) pauseForMove() {
 	object := c.object()
 	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
+}
+
+// takeObjects waits until nothing blocks the move of the paused Cluster, and then deletes and returns its objects.
+func (c *cluster) takeObjects() []unstructured.Unstructured {
 	c.Plans(controlplanev1.PlanPausedReason)
+	c.eventually(func(g Gomega) {
+		g.Expect(scenario.List(c, &clusterv1.MachineList{}).Items).NotTo(ContainElement(HaveField("Annotations", HaveKey(clusterctlv1.BlockMoveAnnotation))))
+	})
 
 	core := clusterv1.GroupVersion.WithKind
 	sim := infrav1.GroupVersion.WithKind
@@ -132,7 +145,7 @@ func (c *cluster) moveObjects() {
 		c.Restart(provider)
 	}
 
-	c.Import(c.Stage, objects)
+	return objects
 }
 
 // move checks that a move changes no Machine and no node.

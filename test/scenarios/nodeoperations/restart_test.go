@@ -20,7 +20,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -161,17 +161,18 @@ func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
 	c.configured(ContainSubstring("262145"), c.all()...)
 	c.changes()
 
-	c.Node("w1").SetFaults(talossim.Faults{InstallHeld: true})
-	c.upgradeWorkers()
-	c.atStep("w1", nodeops.StepInstall)
+	c.upgradeUntilInstalling("w1")
 
 	lastGood := c.lastGoodConfig("w1")
-	c.Move(target)
+	ended := c.StartMove(target)
+	c.Plans(controlplanev1.PlanPausedReason)
+	c.Consistently(ended).WithTimeout(3*time.Second).ShouldNot(Receive(), "clusterctl waits for the installer")
+	c.Node("w1").SetFaults(talossim.Faults{})
+	c.Expect(<-ended).To(Succeed())
 
 	moved := *c
 	moved.Scenario = c.At(target)
 	moved.Expect(lastGood != "" && moved.lastGoodConfig("w1") == lastGood).To(BeTrue(), "the last good config has moved")
-	moved.Node("w1").SetFaults(talossim.Faults{})
 	moved.upgradedOnce(c.workers...)
 }
 

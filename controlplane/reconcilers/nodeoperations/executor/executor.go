@@ -52,6 +52,12 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
+	if s.Paused() && cancelTask == nil {
+		if err := allowMove(ctx, s.Client, stored.machine); err != nil {
+			return ctrl.Result{}, err
+		}
+	}
+
 	if s.Connection == nil || s.Paused() { // Connection is nil until the scheduler has run
 		return ctrl.Result{RequeueAfter: s.PollInterval}, nil
 	}

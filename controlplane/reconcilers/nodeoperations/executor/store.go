@@ -55,6 +55,7 @@ func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.
 	changed.Annotations = map[string]string{}
 	maps.Copy(changed.Annotations, s.machine.Annotations)
 	annotateNextVersion(s.scope, changed, &seen.poll, &next)
+	annotateBlockMove(changed.Annotations, next.Running())
 
 	if seen.lastKnownNode != "" {
 		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = seen.lastKnownNode

@@ -89,7 +89,7 @@ func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	}
 
 	if hold := storage.Hold(m); hold != nil {
-		return nodeops.Blocker{Reason: hold.Reason, Message: hold.Message}
+		return nodeops.Blocker{Reason: hold.Reason, Message: storage.BriefHold(m, hold.Message)}
 	}
 
 	return nodeops.Blocker{Reason: controlplanev1.PlanMachineDeletingReason, Message: conditions.GetMessage(m, clusterv1.MachineDeletingCondition)}

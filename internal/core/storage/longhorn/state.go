@@ -53,6 +53,11 @@ func Unreadable(err error) *State {
 	return &State{reason: storage.ReasonUnreadable, detail: "Cannot read Longhorn's state; restore access to its objects in the workload cluster: " + err.Error()}
 }
 
+// Unreachable is Unreadable for a cluster that may not have Longhorn at all.
+func Unreachable(err error) *State {
+	return &State{reason: storage.ReasonUnreadable, detail: "Cannot list the volumes; restore access to the workload cluster: " + err.Error()}
+}
+
 // Incomplete returns a state that lacks an object which verdicts need. Every verdict is unknown.
 func Incomplete(message string) *State {
 	return &State{reason: storage.ReasonDataIncomplete, detail: message}
