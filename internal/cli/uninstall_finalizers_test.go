@@ -52,7 +52,7 @@ func TestUninstallRemovesWhatWouldHoldADeletionOrAMove(t *testing.T) {
 			host := &infrastructurev1.TalosHost{ObjectMeta: meta(infrastructurev1.Finalizer)}
 			host.Status.Claim.ClusterName = "c"
 			machine := &clusterv1.Machine{ObjectMeta: meta(), Spec: clusterv1.MachineSpec{ClusterName: "c"}}
-			machine.Annotations = map[string]string{controlplanev1.BlockMoveAnnotation: controlplanev1.BlockMoveValue}
+			machine.Annotations = map[string]string{controlplanev1.BlockMoveAnnotation: controlplanev1.BlockMoveValue, controlplanev1.DeletionGuardAnnotation: ""}
 
 			c := fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(controlPlane, hostMachine, host, machine).Build()
 

@@ -18,18 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/storagetest"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
-
-// storeLocally creates a local volume with a claim on a worker, and waits until its Machine is protected.
-func (c *cluster) storeLocally(claimName, machine string) {
-	volume, claim := storagetest.LocalVolume(claimName, c.nodeName(machine))
-	c.Expect(c.kubernetes.Create(c.Ctx, volume)).To(Succeed())
-	c.Expect(c.kubernetes.Create(c.Ctx, claim)).To(Succeed())
-	c.Eventually(c.machine).WithArguments(machine).Should(HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation)))
-}
 
 func (c *cluster) holdOf(machine string) string {
 	return conditions.GetMessage(c.machine(machine), controlplanev1.MachineStorageEvacuatedCondition)
@@ -57,7 +48,7 @@ func TestStoppedMachineKeepsItsVolumesUntilTheCommandOfItsHoldIsRun(t *testing.T
 	c.Watch.Pause(invariants.Disturbances)
 
 	for i := range 9 {
-		c.storeLocally(fmt.Sprint("cache-", i), "w1")
+		c.putLocalVolume(fmt.Sprint("cache-", i), "w1")
 	}
 
 	c.Power("w1", infrav1.PowerOff)
@@ -85,7 +76,7 @@ func TestHoldNamesACommandThatEndsItWhileTheWorkloadAPIIsDown(t *testing.T) {
 	c := parallel(t, shape{workers: 2})
 	c.Watch.Pause(invariants.Disturbances)
 	c.Watch.Pause(invariants.Quorum)
-	c.storeLocally("scratch", "w1")
+	c.putLocalVolume("scratch", "w1")
 	c.Eventually(c.machine).WithArguments("w2").Should(HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation)))
 
 	c.Power(c.controlPlanes[0], infrav1.PowerOff)

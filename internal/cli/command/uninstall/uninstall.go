@@ -112,11 +112,17 @@ func (o *Options) remove(ctx context.Context, c client.Client, key client.Object
 
 // holds returns the annotations with which Ichor holds up a Machine's deletion or move.
 func holds(machine *clusterv1.Machine) []string {
-	if machine.Annotations[controlplanev1.BlockMoveAnnotation] == controlplanev1.BlockMoveValue {
-		return append(Hooks(machine), controlplanev1.BlockMoveAnnotation)
+	found := Hooks(machine)
+
+	if metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.DeletionGuardAnnotation) {
+		found = append(found, controlplanev1.DeletionGuardAnnotation)
 	}
 
-	return Hooks(machine)
+	if machine.Annotations[controlplanev1.BlockMoveAnnotation] == controlplanev1.BlockMoveValue {
+		found = append(found, controlplanev1.BlockMoveAnnotation)
+	}
+
+	return found
 }
 
 // Hooks returns the annotations of Ichor's deletion hooks that a Machine has.
