@@ -72,7 +72,7 @@ func TestRenovatePresetFindsTheVersionOfAMachineDeployment(t *testing.T) {
 	t.Parallel()
 
 	found := renovateFinds(t, textOf(t, "testdata/capi/hosts.yaml"))
-	NewWithT(t).Expect(found).To(ConsistOf(HavePrefix("talos "), HavePrefix("kubernetes "), HavePrefix("kubernetes ")))
+	NewWithT(t).Expect(found).To(ConsistOf("kubernetes v1.35.4", "kubernetes v1.35.4"), "the control plane and the workers")
 }
 
 // In an adopted folder, the Renovate preset must find only the cluster's Talos version and its Kubernetes version.

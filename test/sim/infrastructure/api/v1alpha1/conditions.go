@@ -56,7 +56,8 @@ const (
 	PoweredOffReason = "PoweredOff"
 
 	// MachineLostReason: the provider process that ran the machine exited without storing it, so the machine and its data are gone.
-	MachineLostReason = "MachineLost"
+	// Source: Cluster API Provider AWS, InstanceTerminatedReason.
+	MachineLostReason = "InstanceTerminated"
 
 	// MachinesNotRunningReason: some machines of a SimMachinePool are off, or have not accepted their config.
 	MachinesNotRunningReason = "MachinesNotRunning"
