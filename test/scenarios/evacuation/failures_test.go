@@ -11,6 +11,8 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -156,7 +158,8 @@ func TestStorageHooksDoNotBlockMachineDeletionIfLonghornIsNotInstalled(t *testin
 			return exit
 		}
 
-		e.must(e.StopControlPlane())
+		defer e.uninstallControlPlane()()
+
 		e.Expect([]int{uninstall("--dry-run"), uninstall("--cluster", "other")}).To(HaveEach(cli.ExitFine))
 		e.Expect(e.machine("w3")).To(hooked)
 
@@ -166,8 +169,33 @@ func TestStorageHooksDoNotBlockMachineDeletionIfLonghornIsNotInstalled(t *testin
 		e.Expect(uninstall("--include-deleting")).To(Equal(cli.ExitFine))
 		e.gone("w2")
 		e.Expect(e.Machines(2)).NotTo(ContainElement(HaveField("Annotations", HaveKey(ContainSubstring("delete.hook")))))
-		e.must(e.StartControlPlane(e.Ctx))
+		e.DeleteCluster()
 	})
+}
 
-	e.DeleteCluster()
+// uninstallControlPlane removes the manager and its webhooks, as clusterctl delete does. It returns what undoes that.
+func (e *env) uninstallControlPlane() (reinstall func()) {
+	e.must(e.StopControlPlane())
+
+	var removed []unstructured.Unstructured
+
+	kind := schema.GroupVersion{Group: "admissionregistration.k8s.io", Version: "v1"}.WithKind
+	for _, each := range e.Export(kind("ValidatingWebhookConfiguration"), kind("MutatingWebhookConfiguration")) {
+		if strings.HasPrefix(each.GetName(), "ichor-controlplane") {
+			e.must(e.Client.Delete(e.Ctx, each.DeepCopy()))
+			removed = append(removed, each)
+		}
+	}
+
+	e.Expect(removed).NotTo(BeEmpty())
+
+	return func() {
+		for _, each := range removed {
+			each.SetResourceVersion("")
+			each.SetUID("")
+			e.must(e.Client.Create(e.Ctx, &each))
+		}
+
+		e.must(e.StartControlPlane(e.Ctx))
+	}
 }
