@@ -40,18 +40,19 @@ type mover struct {
 	judge func(scenario.Request) scenario.Fate
 }
 
-// newMover returns the mover of a cluster, and a function that brings that home and stops what the mover has started.
-func newMover(c *cluster, judge func(scenario.Request) scenario.Fate) (_ *mover, stop func()) {
+// newMover returns the mover of a cluster, and a function that moves it back to the suite's management cluster.
+func newMover(c *cluster, judge func(scenario.Request) scenario.Fate) (_ *mover, moveBack func()) {
 	m := &mover{cluster: c, judge: judge}
-	home := c.Stage
-	m.intercept(home)
+	m.intercept(c.Stage)
 
 	if tier.Virtual {
-		return m, func() { c.Restart(installation.ControlPlane) }
+		return m, func() {}
 	}
 
 	away, err := stage.Start(context.WithoutCancel(c.Ctx), stage.Options{Farm: suite.Farm})
 	c.Expect(err).NotTo(HaveOccurred())
+
+	c.t.Cleanup(func() { c.Expect(away.Stop()).To(Succeed()) })
 
 	m.other = away
 	m.intercept(away)
@@ -60,9 +61,6 @@ func newMover(c *cluster, judge func(scenario.Request) scenario.Fate) (_ *mover,
 		if c.Stage == away && !c.t.Failed() {
 			m.move(func() {})
 		}
-
-		c.At(home).Restart(installation.ControlPlane)
-		c.Expect(away.Stop()).To(Succeed())
 	}
 }
 
@@ -187,8 +185,8 @@ func TestMoveAtEachStepOfAnUpgradeIsFollowedByACompleteUpgrade(t *testing.T) {
 
 	steps := &stepper{}
 
-	m, stop := newMover(c, steps.judge)
-	defer stop()
+	m, moveBack := newMover(c, steps.judge)
+	defer moveBack()
 
 	tier.Pick(c.upgradeWorkers, func() { c.setVersion(talos114) })()
 
@@ -220,8 +218,8 @@ func TestMoveWaitsWhileTheInstallerRuns(t *testing.T) {
 	c := newCluster(t, shape{workers: 1})
 	blocksMove := HaveField("Annotations", HaveKey(clusterctlv1.BlockMoveAnnotation))
 
-	m, stop := newMover(c, nil)
-	defer stop()
+	m, moveBack := newMover(c, nil)
+	defer moveBack()
 
 	c.upgradeUntilInstalling("w1")
 
@@ -246,8 +244,8 @@ func TestMoveAtEachStepOfAnEvacuationIsFollowedByACompleteUpgrade(t *testing.T) 
 	sim := c.installLonghorn()
 	c.addVolume(sim, "orders", "", "w1", "w2")
 
-	m, stop := newMover(c, nil)
-	defer stop()
+	m, moveBack := newMover(c, nil)
+	defer moveBack()
 
 	c.Annotate(&clusterv1.Machine{}, "w1", beforeDrain, "")
 	c.Annotate(&clusterv1.Machine{}, "w1", afterDrain, "")
