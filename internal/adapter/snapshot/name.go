@@ -100,6 +100,9 @@ type Stored struct {
 // List returns the snapshots of all origins in a Store, oldest first.
 func List(ctx context.Context, store Store) ([]Stored, error) {
 	objects, err := store.List(ctx)
+	if err != nil {
+		return nil, err
+	}
 
 	var found []Stored
 
@@ -111,5 +114,5 @@ func List(ctx context.Context, store Store) ([]Stored, error) {
 
 	slices.SortFunc(found, func(a, b Stored) int { return cmp.Compare(a.Name, b.Name) })
 
-	return found, err
+	return found, nil
 }

@@ -21,9 +21,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
-// partSize is the upload buffer. With S3's limit of 10,000 parts, it allows snapshots of 80 GB.
-const partSize = 8 << 20
-
 // maxObjects limits a listing. It allows hourly snapshots for eleven years.
 const maxObjects = 100_000
 
@@ -86,11 +83,11 @@ func (b Bucket) inRegion(ctx context.Context) *minio.Client {
 	return b.client
 }
 
-// Put implements Store. The server verifies each part against its MD5 sum.
+// Put implements Store.
 func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
-	_, err := b.inRegion(ctx).PutObject(ctx, b.name, b.prefix+name, content, -1, minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
+	u := upload{client: minio.Core{Client: b.inRegion(ctx)}, bucket: b.name, key: b.prefix + name}
 
-	return b.describe(err)
+	return b.describe(u.run(ctx, content))
 }
 
 // Get implements Store.
@@ -120,6 +117,11 @@ func (b Bucket) List(ctx context.Context) ([]Object, error) {
 		}
 
 		objects = append(objects, Object{Name: strings.TrimPrefix(object.Key, b.prefix), Size: object.Size})
+	}
+
+	// The iterator ends without an error once the context has ended.
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("the listing of bucket %s is incomplete: %w", b.name, err)
 	}
 
 	return objects, nil

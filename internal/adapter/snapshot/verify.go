@@ -35,7 +35,6 @@ func (v *verifier) Read(buffer []byte) (int, error) {
 		v.tail = append(v.tail[:0], v.tail[content:]...)
 	}
 
-	// An io.ErrUnexpectedEOF must not be passed on: the S3 client would take it for the regular end of the last part.
 	if errors.Is(err, io.ErrUnexpectedEOF) || (errors.Is(err, io.EOF) && !bytes.Equal(v.hash.Sum(nil), v.tail)) {
 		return n, ErrCorrupt
 	}
