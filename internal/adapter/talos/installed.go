@@ -5,6 +5,7 @@ package talos
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -16,6 +17,10 @@ import (
 
 // An install deletes the non-default boot entry, which is the running image if an earlier install changed the default.
 // Talos has no call for that state, and does not reload its fallback tag after an install. It shows it in two places.
+
+// installerLines matches what machined logs of an upgrade: its start before and since v1.14.6, and the installer's
+// output. Source: Talos, internal/app/lifecycle.
+var installerLines = regexp.MustCompile(`starting upgrade|upgrade via LifecycleService|upgrade progress`)
 
 // earlierInstall is what a node shows of an install that it has not booted.
 type earlierInstall struct {
@@ -29,13 +34,13 @@ type earlierInstall struct {
 // readEarlierInstall looks for signs that an upgrade is installed but not booted yet. It ignores what the node does not
 // have, such as the firmware's variables on a node with GRUB.
 func (s *session) readEarlierInstall(ctx context.Context) (found earlierInstall, _ error) {
-	// Source: Talos, internal/app/lifecycle. The log is a ring buffer, so it loses the line eventually.
+	// The log is a ring buffer, so it loses these lines eventually.
 	log, err := s.serviceLog(ctx, "machined")
 	if err != nil && !Rejected(err) {
 		return found, err
 	}
 
-	found.logged = strings.Contains(log, "starting upgrade")
+	found.logged = installerLines.MatchString(log)
 
 	name, release, err := s.sdBootEntry(ctx)
 	if _, parseErr := version.ParseTalos(release); parseErr == nil && release != s.facts.version {

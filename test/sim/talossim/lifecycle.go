@@ -73,5 +73,9 @@ func (b *boot) machinedLog() string {
 		return ""
 	}
 
+	if b.image.version.Since("v1.14.6") {
+		return `INFO upgrade via LifecycleService started {"component": "machined", "service": "lifecycle"}` + "\n"
+	}
+
 	return `INFO starting upgrade {"component": "machined"}` + "\n"
 }
