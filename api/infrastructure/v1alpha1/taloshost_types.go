@@ -300,7 +300,7 @@ type HostLink struct {
 // +kubebuilder:resource:path=taloshosts,scope=Namespaced,categories=cluster-api
 // +kubebuilder:storageversion
 // +kubebuilder:subresource:status
-// +kubebuilder:metadata:labels={"clusterctl.cluster.x-k8s.io/move="}
+// +kubebuilder:metadata:labels={"clusterctl.cluster.x-k8s.io/move=","clusterctl.cluster.x-k8s.io/move-hierarchy="}
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 63",message="metadata.name may have at most 63 characters, because it becomes a label value"
 // +kubebuilder:printcolumn:name="Address",type="string",JSONPath=".spec.address",description="IP address of the host"
 // +kubebuilder:printcolumn:name="Phase",type="string",JSONPath=".status.phase",description="Stage of the life cycle"

@@ -4,5 +4,6 @@ resources:
 - deletion_guard.yaml
 - control_plane_ref.yaml
 - foreground_deletion.yaml
+- lasting_secrets.yaml
 configurations:
 - kustomizeconfig.yaml

@@ -6,6 +6,7 @@ metadata:
     controller-gen.kubebuilder.io/version: v0.21.0
   labels:
     clusterctl.cluster.x-k8s.io/move: ""
+    clusterctl.cluster.x-k8s.io/move-hierarchy: ""
   name: taloshosts.infrastructure.ichor.maesh.dev
 spec:
   group: infrastructure.ichor.maesh.dev
