@@ -62,7 +62,7 @@ func (k *Keeper) VerifyUnchanged(ctx context.Context, opened *corev1.Secret) err
 
 	same := func(key string) bool { return bytes.Equal(current.Data[key], opened.Data[key]) }
 
-	if current == nil || current.UID != opened.UID || !same(secrets.BundleKey) || !same(secrets.CARotationKey) {
+	if current == nil || current.UID != opened.UID || !same(secrets.BundleKey) || !same(secrets.CARotationKey) || !same(secrets.EtcdCAKey) {
 		return fmt.Errorf("secret %s: was deleted or replaced during the render; retrying", opened.Name)
 	}
 
@@ -208,6 +208,12 @@ func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluste
 
 	if err := k.rejectSharedBundle(ctx, others, cluster, config, bundle); err != nil {
 		return nil, copied, err
+	}
+
+	for _, secret := range supplied {
+		if secret.Name == secrets.EtcdCAName(cluster.Name) {
+			bundle = secrets.WithLatestEtcdCA(bundle, secrets.EtcdCAIn(secret))
+		}
 	}
 
 	if err := secrets.CheckSupplied(bundle, cluster.Name, supplied...); err != nil {

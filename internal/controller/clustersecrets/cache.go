@@ -40,6 +40,10 @@ func (k *Keeper) decodeCached(secret *corev1.Secret) (opened, error) {
 			return opened{}, fmt.Errorf("key %q: %w", secrets.BundleKey, err)
 		}
 
+		if bundle, err = secrets.WithStoredEtcdCA(bundle, secret); err != nil {
+			return opened{}, err
+		}
+
 		_, valid := secrets.Pending(bundle, time.Time{})
 
 		return opened{bundle, valid}, nil

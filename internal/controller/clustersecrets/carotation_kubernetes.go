@@ -23,16 +23,17 @@ func (k *Keeper) followKubernetesCA(ctx context.Context, cluster *clusterv1.Clus
 		return err
 	}
 
-	next := stored.DeepCopy()
-	next.Data[corev1.TLSCertKey] = bundle.Certs.K8s.Crt
-	next.Data[corev1.TLSPrivateKeyKey] = bundle.Certs.K8s.Key
+	return k.replace(ctx, stored, secrets.ReplaceCA(stored, bundle.Certs.K8s), "store the new Kubernetes CA")
+}
 
-	err = k.client.Patch(ctx, next, objects.IfUnchanged(stored))
+// replace writes next in place of stored, or returns a conflict error if that has changed.
+func (k *Keeper) replace(ctx context.Context, stored, next *corev1.Secret, action string) error {
+	err := k.client.Patch(ctx, next, objects.IfUnchanged(stored))
 	if err == nil || apierrors.IsConflict(err) {
 		return err
 	}
 
-	return redactedWriteError(stored, "store the new Kubernetes CA", err)
+	return redactedWriteError(stored, action, err)
 }
 
 // kubernetesSecrets returns <cluster>-ca and <cluster>-kubeconfig. The latter is nil if either does not exist.

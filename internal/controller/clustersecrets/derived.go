@@ -96,6 +96,11 @@ func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.
 
 		return rotation.CheckSupplied(bundle, cluster.Name, secret)
 	})
+	if err != nil && secrets.SupersedesEtcdCA(bundle, secrets.EtcdCAIn(secret), bundle.Certs.Etcd) {
+		return mismatch(fmt.Errorf("secret %s: is from before the last etcd restore. Keep Secret %s, from which Ichor copies the current etcd CA",
+			bundleSecret.Name, secret.Name))
+	}
+
 	if _, differs := errors.AsType[*secrets.MismatchError](err); err != nil && !differs {
 		err = fmt.Errorf("%w: delete the Secret to regenerate it from the bundle", err)
 	}

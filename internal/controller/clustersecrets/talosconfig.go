@@ -34,6 +34,10 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 		}
 	}
 
+	if secret, err = k.spreadEtcdCA(ctx, cluster, secret); err != nil {
+		return time.Time{}, err
+	}
+
 	bundle, err := k.Read(secret)
 	if err != nil {
 		return time.Time{}, err

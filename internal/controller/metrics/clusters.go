@@ -87,6 +87,10 @@ func reasonOf(state clustersecrets.State) string {
 // authorityExpiries returns when each CA in a bundle Secret expires, or nil if the bundle cannot be read.
 func authorityExpiries(secret *corev1.Secret) map[string]time.Time {
 	bundle, err := secrets.Decode(secret.Data[secrets.BundleKey], machinerysecrets.NewClock())
+	if err == nil {
+		bundle, err = secrets.WithStoredEtcdCA(bundle, secret)
+	}
+
 	if err != nil {
 		return nil
 	}

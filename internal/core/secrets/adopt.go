@@ -31,7 +31,7 @@ func (e *MismatchError) Error() string {
 }
 
 // Adopt returns a copy of bundle with the CAs and service account key from user-supplied Secrets (see AuthorityNames).
-// Use it only before the bundle is stored. A stored bundle never changes; compare it with CheckSupplied.
+// Use it only before the bundle is stored. Compare a stored bundle with CheckSupplied.
 //
 // Errors name the Secret and key. Adopt rejects missing or mismatched keys, and expired or non-CA certificates.
 func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle, error) {
@@ -69,7 +69,8 @@ func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle,
 }
 
 // CheckSupplied compares only the Secrets in AuthorityNames with the bundle. A difference is a *MismatchError, because
-// kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final newline, are ignored.
+// kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final newline, are ignored, and so
+// is an etcd CA that a restore has replaced.
 func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
 	if bundle.Certs == nil {
 		return errors.New("secrets bundle: certs is missing")
@@ -78,6 +79,10 @@ func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) e
 	var errs []error
 
 	for _, object := range supplied {
+		if object.Name == EtcdCAName(cluster) && SupersedesEtcdCA(bundle, bundle.Certs.Etcd, EtcdCAIn(object)) {
+			continue
+		}
+
 		if pair := pairOf(bundle, cluster, object.Name); pair != nil {
 			errs = append(errs, compareAuthority(object, *pair))
 		} else if object.Name == cluster+serviceAccountSuffix {
@@ -108,7 +113,12 @@ func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Sec
 }
 
 // CheckSameBundle returns a *MismatchError if supplied, from the user's Secret secretName, differs from bundle.
+// After a restore, the etcd CA may differ, because supplied may be a copy from before any restore.
 func CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error {
+	if supplied.Certs != nil && restores(bundle, bundle.Certs.Etcd) > 0 {
+		supplied = withEtcdCA(supplied, bundle.Certs.Etcd)
+	}
+
 	want, err := Encode(bundle)
 	if err != nil {
 		return err

@@ -48,6 +48,7 @@ const (
 	bundleSuffix         = "-talos"
 	talosconfigSuffix    = "-talosconfig"
 	kubernetesCASuffix   = "-ca"
+	etcdCASuffix         = "-etcd"
 	serviceAccountSuffix = "-sa"
 
 	// publicKeyType is the PEM type that Kubernetes reads the public key of service accounts in.
@@ -60,7 +61,7 @@ var authorities = []struct {
 	pair   func(*Bundle) **x509.PEMEncodedCertificateAndKey
 }{
 	{kubernetesCASuffix, func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8s }},
-	{"-etcd", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.Etcd }},
+	{etcdCASuffix, func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.Etcd }},
 	{"-proxy", func(b *Bundle) **x509.PEMEncodedCertificateAndKey { return &b.Certs.K8sAggregator }},
 }
 
@@ -170,6 +171,10 @@ func FromSecret(object *corev1.Secret, clock Clock) (*Bundle, version.Contract, 
 	bundle, err := Decode(data, clock)
 	if err != nil {
 		return nil, version.Contract{}, fmt.Errorf("secret %s: key %q: %w", object.Name, BundleKey, err)
+	}
+
+	if bundle, err = WithStoredEtcdCA(bundle, object); err != nil {
+		return nil, version.Contract{}, fmt.Errorf("secret %s: %w", object.Name, err)
 	}
 
 	text, found := object.Annotations[ConfigContractAnnotation]

@@ -3,6 +3,8 @@
 package hosts_test
 
 import (
+	"bytes"
+	"encoding/base64"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,13 +14,16 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -78,6 +83,13 @@ func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
 	})
 
 	l.Step("they return, and are shut down with their data", func() {
+		restored, _, err := secrets.FromSecret(scenario.Get(l, secrets.BundleName(cluster), &corev1.Secret{}), clock.RealClock{})
+		l.Expect(err).NotTo(HaveOccurred())
+
+		etcdCA := base64.StdEncoding.EncodeToString(restored.Certs.Etcd.Crt)
+		l.Expect(bytes.Contains(l.nodes["c-cp-1"].Config(), []byte(etcdCA))).To(BeTrue(), "the restored node has the bundle's etcd CA")
+		l.Expect(bytes.Contains(l.nodes[dead[0]].Config(), []byte(etcdCA))).To(BeFalse(), "a former member lacks it")
+
 		powerOn()
 		areShutDown()
 	})

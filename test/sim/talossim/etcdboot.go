@@ -53,6 +53,7 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	defer n.mu.Unlock()
 	n.etcd = etcd
 	n.etcdKey = key
+	n.clusterKey = config.Machine().Security().Token()
 	return nil
 }
 

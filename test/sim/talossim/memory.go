@@ -149,5 +149,6 @@ func (p *controlPlane) memoryTLS() (*tls.Config, error) {
 	}, nil
 }
 
-// MemoryAPI returns the in-memory Kubernetes API of a control-plane node's cluster.
-func (n *Node) MemoryAPI() *kubesim.Server { return n.world.memory.handler(n.etcdKey) }
+// MemoryAPI returns the in-memory Kubernetes API of a control-plane node's cluster. The model's snapshots have no keys,
+// so the API stays the same when a restore gives the cluster another etcd.
+func (n *Node) MemoryAPI() *kubesim.Server { return n.world.memory.handler(n.clusterKey) }

@@ -94,20 +94,22 @@ type Node struct {
 	// background tracks the tasks that run outside calls and end with the machine.
 	background sync.WaitGroup
 
-	mu        sync.Mutex
-	disk      disk
-	userData  []byte
-	boot      *boot // nil when off
-	boots     int
-	on        bool
-	gone      bool
-	etcd      etcdMember
-	etcdKey   string
-	faults    Faults
-	traps     []trap
-	calls     []Call
-	observers []func(ctx context.Context, method string, request any)
-	images    map[imageKey]string // the reference that was pulled, whose tag gives an installer its version
+	mu       sync.Mutex
+	disk     disk
+	userData []byte
+	boot     *boot // nil when off
+	boots    int
+	on       bool
+	gone     bool
+	etcd     etcdMember
+	etcdKey  string
+	// clusterKey identifies the Talos cluster, also across restores of etcd.
+	clusterKey string
+	faults     Faults
+	traps      []trap
+	calls      []Call
+	observers  []func(ctx context.Context, method string, request any)
+	images     map[imageKey]string // the reference that was pulled, whose tag gives an installer its version
 	// broken holds the references of the images whose copy was pulled during Faults.RegistryServesBroken.
 	broken sync.Map
 	// path and entry are how the current boot started, and nextPath how the next one will.

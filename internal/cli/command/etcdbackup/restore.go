@@ -135,14 +135,14 @@ func (r *restoration) reportFormerMembers() {
 
 	for _, m := range members {
 		if m.Restore && m.Host != "" {
-			r.etcd.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster, "+
-				"or overwrite the restored data. To reuse it, %s", m, m.Remedy(r.etcd.Cluster.Name))
+			r.etcd.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster. "+
+				"To reuse it, %s", m, m.Remedy(r.etcd.Cluster.Name))
 		}
 	}
 }
 
-// begin deletes the old control-plane Machines, protects the workers, and declares etcd lost. It skips the steps that
-// an interrupted run has taken: r.progress is RestoreHold while the Machines are deleted, and the checksum afterward.
+// begin deletes the old control-plane Machines, and prepares a new etcd. It skips the steps that an interrupted run has
+// taken: r.progress is RestoreHold while the Machines are deleted, and the checksum afterward.
 func (r *restoration) begin(ctx context.Context) error {
 	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
@@ -166,12 +166,24 @@ func (r *restoration) begin(ctx context.Context) error {
 		}
 	}
 
+	return r.prepareNewEtcd(ctx)
+}
+
+// prepareNewEtcd protects the workers, renews the etcd CA, and declares etcd lost. No control-plane Machine may exist.
+func (r *restoration) prepareNewEtcd(ctx context.Context) error {
 	if err := errors.Join(r.protectWorkers(ctx), r.markSurvivors(ctx)); err != nil {
 		return err
 	}
 
 	if err := r.claimSecrets(ctx); err != nil {
 		return err
+	}
+
+	// With the checksum alone, an earlier run has renewed the CA, and the controller may be creating a Machine.
+	if r.progress() != r.checksum {
+		if err := r.renewEtcdCA(ctx); err != nil {
+			return err
+		}
 	}
 
 	// The snapshot records the holder at the time it was taken, which may be a Cluster that no longer exists.
@@ -338,12 +350,21 @@ func (r *restoration) apiServerResponds(ctx context.Context) bool {
 // bootstrapRecord returns the record of the Machine on which etcd was bootstrapped. The bundle's Secret and the
 // TalosControlPlane each have a copy. The Secret's takes precedence, because the controller writes it first.
 func (e *Etcd) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
-	secret := &corev1.Secret{}
-	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: e.Cluster.Namespace, Name: secrets.BundleName(e.Cluster.Name)}, secret); err != nil {
-		return controlplane.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
+	secret, err := e.bundleSecret(ctx)
+	if err != nil {
+		return controlplane.BootstrapRecord{}, err
 	}
 
 	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], e.ControlPlane.Annotations[controlplanev1.BootstrapAnnotation])
 
 	return controlplane.ParseBootstrapMark(value, value != "").Record, nil
+}
+
+func (e *Etcd) bundleSecret(ctx context.Context) (*corev1.Secret, error) {
+	secret := &corev1.Secret{}
+	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: e.Cluster.Namespace, Name: secrets.BundleName(e.Cluster.Name)}, secret); err != nil {
+		return nil, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
+	}
+
+	return secret, nil
 }
