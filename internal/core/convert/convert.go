@@ -182,6 +182,7 @@ func (c *converter) parse(documents []Document) []*source {
 		padded := append(bytes.Repeat([]byte("\n"), document.LinesBefore), document.Data...)
 
 		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: padded, policy: rules.Policy{Allowed: c.options.Allow}}
+		s.running = c.options.Running
 		s.done = !s.parse(padded)
 		c.out.Comments = c.out.Comments || s.comments || document.Commented
 

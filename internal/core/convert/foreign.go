@@ -152,25 +152,27 @@ func describeEncrypted(root *yaml.Node) string {
 //
 //nolint:gocyclo // One case for each mistake.
 func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
-	if detail.Pointer == "" && detail.ID.Kind != "" && (has(root, "machine") || has(root, "cluster")) {
+	pointer := detail.FullPointer()
+
+	if pointer == "" && detail.ID.Kind != "" && (has(root, "machine") || has(root, "cluster")) {
 		return "; machine: and cluster: are the legacy document, so remove apiVersion and kind"
 	}
 
-	if (detail.Pointer == "/metadata" || detail.Pointer == "/spec") && slices.Contains(version.Kinds(), id.Kind) {
+	if (pointer == "/metadata" || pointer == "/spec") && slices.Contains(version.Kinds(), id.Kind) {
 		return "; a Talos document has no metadata: and spec:, unlike a Kubernetes object: write name: and the fields at the top level, next to kind:"
 	}
 
-	if found := yamlsyntax.Find(root, detail.Pointer); found != nil && found.Kind == yaml.SequenceNode {
-		if form := mapForms[path.Base(detail.Pointer)]; form != "" {
+	if found := yamlsyntax.Find(root, pointer); found != nil && found.Kind == yaml.SequenceNode {
+		if form := mapForms[path.Base(pointer)]; form != "" {
 			return "; write it as " + form
 		}
 	}
 
-	if unknown, ok := errors.AsType[*merge.UnknownFieldError](detail.Err); ok && unknown.Suggestion == "" && detail.Pointer != "" {
-		return fieldHint(id, merge.PointerTokens(detail.Pointer))
+	if unknown, ok := errors.AsType[*merge.UnknownFieldError](detail.Err); ok && unknown.Suggestion == "" && pointer != "" {
+		return fieldHint(id, merge.PointerTokens(pointer))
 	}
 
-	if detail.Pointer != "" || detail.ID.Kind != "" || root.Kind != yaml.MappingNode || scalarField(root, "apiVersion") != "" {
+	if pointer != "" || detail.ID.Kind != "" || root.Kind != yaml.MappingNode || scalarField(root, "apiVersion") != "" {
 		return ""
 	}
 

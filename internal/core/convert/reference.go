@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
+
+var variableItem = regexp.MustCompile(`^[\w.-]+=`)
 
 // refer moves a field's value to the Secret or ConfigMap and sets its reference in out, or returns false to keep it.
 func (w *walker) refer(out map[string]any, reference, plain reflect.StructField, node *yaml.Node, pointer string) bool {
@@ -69,11 +72,11 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 		return true
 	}
 
-	credentialsBefore := len(w.plain)
+	credentialsBefore := len(w.plain) + len(w.suspects)
 
 	w.forget(pointer)
 
-	if len(w.plain) == credentialsBefore {
+	if len(w.plain)+len(w.suspects) == credentialsBefore {
 		out[name] = w.putInConfigMap(string(data), pointer)
 	} else if moved, ok := w.put(string(data), node.Line, pointer); ok {
 		out[name] = map[string]any{"secretKeyRef": moved}
@@ -105,7 +108,10 @@ func (w *walker) referEntries(out map[string]any, name string, plain reflect.Str
 			at = pointer + "/" + strconv.Itoa(i)
 		}
 
-		if w.plain[at] == nil && !w.named[at] {
+		// The name goes to the patch, so an item that is not NAME=value cannot move.
+		unnamed := node.Kind == yaml.SequenceNode && !variableItem.MatchString(value.Value)
+
+		if unnamed || (w.plain[at] == nil && !w.named[at]) {
 			rest.Content = append(rest.Content, entry...)
 
 			continue

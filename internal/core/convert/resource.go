@@ -154,7 +154,7 @@ func (c *converter) activeResources(resources []resource) []resource {
 
 // documentsOf returns the documents in a resource's spec, with the lines that they have in the file.
 func (c *converter) documentsOf(r resource) []*source {
-	inner := source{place: r.place(), policy: r.outer.policy, pruned: true}
+	inner := source{place: r.place(), policy: r.outer.policy, pruned: true, running: true}
 	roots := []*yaml.Node{r.spec}
 
 	if r.spec.Kind == yaml.ScalarNode {

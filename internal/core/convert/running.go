@@ -124,14 +124,23 @@ func dropUnknownPodFields(pod *yaml.Node) {
 // maxInline is the size in bytes above which a file or manifest of a running config would bury the rest of its patch.
 const maxInline = 2 << 10
 
-var errSuspect = errors.New("appears to be a credential, and cannot move to a Secret: to write it to the manifests as it is, pass --allow " +
-	string(rules.PossibleSecret))
+var errSuspect = errors.New("appears to be a credential, and cannot move to a Secret: remove it, or pass --allow " +
+	string(rules.PossibleSecret) + " to write it to the manifests as it is")
 
 // findSuspects marks the values that may be credentials, so that they move to the Secret.
 func (w *walker) findSuspects() {
 	w.suspects = map[string]bool{}
 
-	for _, pointer := range rules.Suspects(w.s.document) {
+	find := rules.Credentials
+
+	switch {
+	case w.secret.running:
+		find = rules.Suspects
+	case !w.secret.allowed && slices.Contains(w.s.policy.Allowed, rules.PossibleSecret):
+		return
+	}
+
+	for _, pointer := range find(w.s.document) {
 		staysInGit := w.secret.committed && rules.IsPlainManifest(pointer, w.canonical[pointer])
 		if w.plain[pointer] == nil && !staysInGit {
 			w.named[pointer] = true

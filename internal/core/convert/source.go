@@ -42,6 +42,8 @@ type source struct {
 	data   []byte
 	// quoted is set if the document is the content of a quoted string, whose lines are not lines of the file.
 	quoted bool
+	// running is set if a node runs the document, so that Talos has accepted its syntax and its keys.
+	running bool
 	// done is set if the document failed, or has nothing left to convert.
 	done bool
 
@@ -111,6 +113,12 @@ func (s *source) readStream(data []byte) (documents []*yaml.Node, ok bool) {
 		if err != nil {
 			broken := yamlsyntax.Explain(data, err)
 			s.addError("", broken.Line, broken.Message)
+
+			return nil, false
+		}
+
+		if slip := yamlsyntax.FindSlip(&node, data, 1); slip != nil && !s.running {
+			s.addError("", slip.Line, slip.Message)
 
 			return nil, false
 		}
@@ -242,28 +250,9 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 			return nil
 		}
 
-		pointer := detail.Pointer
-		line := detail.Line
-		if s.pruned {
-			line = s.at(pointer).Line // the error's line is one of the encoded tree
-		}
+		s.addLoadError(detail, tree, pointers)
 
-		if node := yamlsyntax.Find(tree, pointer); node != nil {
-			pointer = pointers[node]
-			line = s.at(pointer).Line
-		}
-
-		message := detail.Err.Error() + hint(s.root, s.id, detail)
-
-		// If the field is forbidden, report that instead of its invalid format.
-		if above, why := rejectedAt(s.id, pointer); why != "" {
-			pointer = above
-			message = why
-		}
-
-		s.addError(pointer, line, message)
-
-		if detail.Pointer == "" || len(s.faults) >= maxFaults || !prune(tree, detail.Pointer) {
+		if detail.FullPointer() == "" || len(s.faults) >= maxFaults || !prune(tree, detail.FullPointer()) {
 			return nil
 		}
 
@@ -281,6 +270,36 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 
 		err = loadErr
 	}
+}
+
+// addLoadError records an error in tree, from which earlier errors have pruned fields. pointers has the original places.
+func (s *source) addLoadError(detail *merge.Error, tree *yaml.Node, pointers map[*yaml.Node]string) {
+	pointer := detail.FullPointer()
+	line := detail.Line
+	if s.pruned {
+		line = s.at(pointer).Line // the error's line is one of the encoded tree
+	}
+
+	if node := yamlsyntax.Find(tree, pointer); node != nil {
+		pointer = pointers[node]
+		line = s.at(pointer).Line
+	}
+
+	advice := hint(s.root, s.id, detail)
+	message := detail.Err.Error() + advice
+
+	// Advice shows that an unknown key is the name of a field, and no password.
+	if detail.Pointer != detail.FullPointer() && advice == "" && !s.running {
+		pointer = pointer[:strings.LastIndexByte(pointer, '/')]
+	}
+
+	// If the field is forbidden, report that instead of its invalid format.
+	if above, why := rejectedAt(s.id, pointer); why != "" {
+		pointer = above
+		message = why
+	}
+
+	s.addError(pointer, line, message)
 }
 
 // reportPlaceholders finds template braces, masked values, and the YAML tags of other tools, which Talos ignores.

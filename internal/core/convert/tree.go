@@ -6,8 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
@@ -35,7 +33,6 @@ var (
 	errTooComplex = errors.New("the document is nested too deeply, or too large once aliases are expanded, for the limit of 16 MiB")
 	errBraces     = errors.New("contains template braces ({{ }}) instead of a value: render the template first, and convert the output")
 	errKey        = errors.New("a key must be a string")
-	errBareKey    = errors.New("an entry in braces has no value: put a space after each colon, quote a string that contains a comma, or write null")
 	errMergeNode  = errors.New("the merge key << needs a map")
 )
 
@@ -118,8 +115,6 @@ func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 			return errBraces
 		case key.Kind != yaml.ScalarNode:
 			return errKey
-		case node.Style&yaml.FlowStyle != 0 && isBareKey(key, value):
-			return errBareKey
 		case key.ShortTag() == "!!merge":
 			merged = append(merged, value)
 
@@ -141,15 +136,6 @@ func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 	}
 
 	return nil
-}
-
-// isBareKey reports whether an entry in braces lacks the ": " after its key. Such a key may be a password, which a
-// later error would quote: YAML reads {password:secret} as one key, and {password: se,cret} as two.
-func isBareKey(key, value *yaml.Node) bool {
-	hasSeparator := value.Line > key.Line || value.Column >= key.Column+utf8.RuneCountInString(key.Value+": ")
-	hasColon := key.Style == 0 && strings.Contains(key.Value, ":")
-
-	return yamlsyntax.IsNull(value) && value.Value == "" && (hasColon || !hasSeparator)
 }
 
 func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {

@@ -28,21 +28,12 @@ import (
 // newWalker returns a walker for a document, and marks the values in it that are or may be credentials.
 func newWalker(s *source, secret *valueStore) *walker {
 	w := &walker{s: s, secret: secret, plain: rules.PlainSecrets(s.document), canonical: map[string]string{}, named: map[string]bool{}}
-	for _, pointer := range rules.NamedSecrets(s.document) {
-		w.named[pointer] = true
-	}
 
 	for _, leaf := range merge.LeavesOf(s.document) {
 		w.canonical[leaf.Pointer] = leaf.Value.Reveal()
-
-		if secret.allowed && rules.HasCredentialLine(leaf) {
-			w.named[leaf.Pointer] = true
-		}
 	}
 
-	if secret.running {
-		w.findSuspects()
-	}
+	w.findSuspects()
 
 	return w
 }
@@ -64,6 +55,7 @@ func (s *source) toAPIDocument(secret *valueStore) (machineconfigv1alpha1.Docume
 	if allowPlain && !secret.allowed {
 		clear(w.plain)
 		clear(w.named)
+		clear(w.suspects)
 	}
 
 	content := w.root(member.Type)
@@ -108,10 +100,10 @@ type walker struct {
 	// plain holds the plaintext secrets that have not been moved yet, by pointer.
 	plain map[string]error
 
-	// named holds the variables with secret-like names, by pointer. They are moved if the field supports references.
+	// named holds the possible credentials, by pointer. They are moved if the field supports references.
 	named map[string]bool
 
-	// suspects holds the possible credentials of a running config that have not been moved yet, by pointer.
+	// suspects holds those of named that have not been moved yet, by pointer.
 	suspects map[string]bool
 
 	// canonical holds the values as Talos encodes them, by pointer. Only Talos reads some enums in any letter case.

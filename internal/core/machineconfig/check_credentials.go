@@ -4,8 +4,6 @@ package machineconfig
 
 import (
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -32,18 +30,7 @@ func (p *Patch) Credentials() []*Error {
 }
 
 func credentialsIn(document config.Document) []rules.Finding {
-	leaves := merge.LeavesOf(document)
-	pointers := slices.Concat(rules.NamedSecrets(document), rules.SecretPairs(leaves), slices.Collect(maps.Keys(rules.PlainSecrets(document))))
-
-	for _, leaf := range leaves {
-		if rules.HasCredentialLine(leaf) {
-			pointers = append(pointers, leaf.Pointer)
-		}
-	}
-
-	slices.Sort(pointers)
-
-	return xslices.Map(slices.Compact(pointers), func(pointer string) rules.Finding {
+	return xslices.Map(rules.Credentials(document), func(pointer string) rules.Finding {
 		return rules.Finding{Document: merge.IDOf(document), Field: pointer, Err: errCredential}
 	})
 }

@@ -80,8 +80,12 @@ func (o *ExportOptions) Run(ctx context.Context) error {
 
 	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s. Back up these Secrets separately, with any of your infrastructure provider: %s\n",
 		prose.Plural(len(files), "file"), o.Directory, strings.Join(append(result.Secrets, secrets.BundleName(cluster.Name)), ", "))
+	if err != nil || len(result.Withheld) == 0 {
+		return err
+	}
 
-	return err
+	return console.Finding(fmt.Errorf("the folder lacks objects that appear to contain a credential: %s. "+
+		"Move each credential to a Secret and export again, or add the object with kubectl get", strings.Join(result.Withheld, "; ")))
 }
 
 // exportTalos writes the credentials and node configs. It continues if a node is down, when a user may need them most.

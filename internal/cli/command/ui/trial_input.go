@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/convert"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
@@ -157,6 +158,7 @@ func (t *trial) readPasted(patch *bootstrapv1.TalosConfigPatch) {
 
 	result, err := convert.Convert(documents, convert.Options{
 		Name: patch.Name, Namespace: patch.Namespace, Layer: patch.Spec.Layer, Role: patch.Spec.Role, Secrets: true,
+		Allow: []rules.ID{rules.PossibleSecret}, // The preview is still shown, and print withholds the manifest.
 	})
 	if rejected, ok := errors.AsType[*convert.Error](err); ok {
 		t.reportPasted(analysis.SeverityError, rejected.Faults)

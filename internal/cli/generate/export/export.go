@@ -33,6 +33,9 @@ type Result struct {
 
 	// Secrets are the names of those that Ichor's objects refer to. They are not read.
 	Secrets []string
+
+	// Withheld names the objects that Objects lacks because they appear to hold a credential, and their fields.
+	Withheld []string
 }
 
 // collector gathers its errors, so that each kind is one statement.
@@ -63,6 +66,8 @@ func Collect(ctx context.Context, management client.Client, cluster *clusterv1.C
 	}
 
 	c.addList(ctx, infrastructurev1.GroupVersion.WithKind(infrastructurev1.TalosHostKind), c.mayRunOn)
+
+	c.withhold()
 
 	c.Secrets = slices.Compact(slices.Sorted(slices.Values(c.Secrets)))
 

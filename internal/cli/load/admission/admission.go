@@ -37,6 +37,9 @@ type Finding struct {
 
 	// Message describes the problem and what is allowed.
 	Message string
+
+	// Unnamed is the path of an unknown field that may be a password, for finding its line. Field is then its parent.
+	Unnamed string
 }
 
 // Rules holds the validation rules of a set of CRDs. It is safe for concurrent use.
@@ -158,7 +161,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	}
 
 	unknown := pruning.PruneWithOptions(u.Object, v.structural, true, structuralschema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
-	findings := xslices.Map(unknown, func(path string) Finding { return Finding{path, unknownField(v.structural, path)} })
+	findings := xslices.Map(unknown, func(path string) Finding { return unknownFinding(v.structural, u.Object, path) })
 
 	errs := validation.ValidateObjectMetaAccessor(u, k.namespaced, validation.NameIsDNSSubdomain, field.NewPath("metadata"))
 	errs = append(errs, schemavalidation.ValidateCustomResource(nil, u.Object, v.schema)...)
@@ -173,7 +176,7 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 
 	for _, err := range errs {
 		if !followsFromType(err, errs) {
-			findings = append(findings, Finding{fieldOf(err), withFieldDescription(v.structural, err, describe(err, u.Object))})
+			findings = append(findings, Finding{Field: fieldOf(err), Message: withFieldDescription(v.structural, err, describe(err, u.Object))})
 		}
 	}
 

@@ -58,6 +58,10 @@ func describe(err *field.Error, object map[string]any) string {
 	case field.ErrorTypeRequired:
 		return prose.JoinNonEmpty(": ", "must be set", detail)
 	case field.ErrorTypeNotSupported:
+		if mayBePassword(object, err.Field) && !isNearSupported(err) {
+			return "is not one of the " + detail
+		}
+
 		return fmt.Sprintf("%s is not one of the %s", quote(err.BadValue), detail)
 	case field.ErrorTypeTypeInvalid:
 		if strings.Contains(err.Field, ".overlay.options.") && !strings.HasSuffix(detail, `"null"`) {
@@ -156,12 +160,13 @@ func quote(value any) string {
 	return fmt.Sprint(value)
 }
 
-func unknownField(root *structuralschema.Structural, path string) string {
+// unknownField returns the message for an unknown field, and whether its name is close to that of a field.
+func unknownField(root *structuralschema.Structural, path string) (_ string, near bool) {
 	const message = "unknown field"
 
 	parent, name := parentSchema(root, path)
 	if parent == nil {
-		return message
+		return message, false
 	}
 
 	names := slices.Sorted(maps.Keys(parent.Properties))
@@ -169,11 +174,11 @@ func unknownField(root *structuralschema.Structural, path string) string {
 
 	switch {
 	case best != "":
-		return fmt.Sprintf("%s; did you mean %s?", message, best)
+		return fmt.Sprintf("%s; did you mean %s?", message, best), true
 	case len(names) > 0 && len(names) <= 12:
-		return fmt.Sprintf("%s; valid fields: %s", message, strings.Join(names, ", "))
+		return fmt.Sprintf("%s; valid fields: %s", message, strings.Join(names, ", ")), false
 	default:
-		return message
+		return message, false
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 	sigsyaml "sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
@@ -140,6 +141,15 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 		return nil, nil, err
 	}
 
+	// The error of the conversion to JSON would quote such a key, with any password in it.
+	if key := collectionKey(node); key != nil {
+		at := d.Location
+		at.Line = key.Line
+
+		return nil, nil, unreadable("%s: not valid YAML or JSON: a key is a map or a list: %s", at,
+			cmp.Or(yamlsyntax.Leftovers(d.Data), "check the colons and commas before it"))
+	}
+
 	if err := yamlsyntax.CheckAliases(d.Data); err != nil {
 		return nil, nil, unreadable("%s: %w", d.Location, err)
 	}
@@ -177,7 +187,32 @@ func parse(document Document, namespace string) ([]*Object, error) {
 		return nil, unreadable("%s: want a Kubernetes object, which is a map with apiVersion and kind", document.Location)
 	}
 
+	if content["kind"] == machineconfig.KindTalosConfigPatch {
+		if slip := yamlsyntax.FindSlip(node, document.Data, document.Line); slip != nil {
+			at := document.Location
+			at.Line = slip.Line
+
+			return nil, unreadable("%s: %w", at, slip)
+		}
+	}
+
 	return objects(document.Location, content, node, namespace)
+}
+
+// collectionKey returns the first key that is a map or a list, or nil.
+func collectionKey(node *yaml.Node) *yaml.Node {
+	for i, child := range node.Content {
+		isKey := node.Kind == yaml.MappingNode && i%2 == 0
+		if isKey && (child.Kind == yaml.MappingNode || child.Kind == yaml.SequenceNode) {
+			return child
+		}
+
+		if key := collectionKey(child); key != nil {
+			return key
+		}
+	}
+
+	return nil
 }
 
 // checkSeparated rejects objects or lists that were appended to one document, as by "kubectl get -o yaml >> FILE".

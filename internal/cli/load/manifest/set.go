@@ -185,6 +185,14 @@ func (s *Set) problem(object *Object, field, format string, args ...any) {
 	s.Problems = append(s.Problems, Problem{Object: object, Field: field, Message: fmt.Sprintf(format, args...)})
 }
 
+func (s *Set) reject(object *Object, finding admission.Finding) {
+	if finding.Unnamed != "" {
+		finding.Message = fmt.Sprintf("line %d: %s", object.At(finding.Unnamed).Line, finding.Message)
+	}
+
+	s.problem(object, finding.Field, "%s", finding.Message)
+}
+
 func (s *Set) warning(object *Object, field, format string, args ...any) {
 	s.Problems = append(s.Problems, Problem{Object: object, Field: field, Message: fmt.Sprintf(format, args...), Warning: true})
 }
@@ -231,7 +239,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 		}
 
 		for _, finding := range findings {
-			s.problem(object, finding.Field, "%s", finding.Message)
+			s.reject(object, finding)
 		}
 
 		if len(findings) > 0 {
@@ -290,7 +298,7 @@ var kinds = map[schema.GroupVersionKind]kind{
 }
 
 // decode converts the object to its Go type and adds it to the set, or records a problem. With strict, an unknown field
-// is an error. It drops the decoder's message about a Secret, which could quote a value.
+// is an error. It drops the decoder's messages about a Secret, which could quote a value.
 func (s *Set) decode(object *Object, strict bool) {
 	k, _ := kindOf(object.GVK)
 	into := k.empty()
@@ -317,7 +325,12 @@ func (s *Set) decode(object *Object, strict bool) {
 	}
 
 	for _, each := range unknown {
-		s.Problems = append(s.Problems, Problem{Object: object, Message: each.Error(), Warning: !strict})
+		message := each.Error()
+		if object.Kind == "Secret" {
+			message = "has an unknown field: check the indentation of its keys"
+		}
+
+		s.Problems = append(s.Problems, Problem{Object: object, Message: message, Warning: !strict})
 	}
 
 	if strict && len(unknown) > 0 {

@@ -7,15 +7,22 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strconv"
+	"strings"
 
+	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/suggest"
 )
 
 // decodeError names the field that fails to decode. It keeps the decoder's message only if that cannot leak a secret.
 func (d *patchDocument) decodeError(target config.Document) error {
-	if err := firstScalarError(d.presence, d.plan, secretsOf(target)); err != nil {
+	secrets := secretsOf(target)
+
+	if err := (scalarDecoder{discreet: secrets.hasSecrets()}).firstError(d.presence, d.plan, secrets); err != nil {
 		return err
 	}
 
@@ -23,22 +30,27 @@ func (d *patchDocument) decodeError(target config.Document) error {
 	return errors.New("the document does not decode as its kind; check its values against the Talos reference")
 }
 
-// firstScalarError decodes each scalar separately and returns the first error.
-func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
+var hostAndPort = regexp.MustCompile(`^[\w-]+(\.[\w-]+)+:\d+$`)
+
+// scalarDecoder explains why a document fails to decode. If it is discreet, it quotes no value that it cannot recognize.
+type scalarDecoder struct{ discreet bool }
+
+// firstError decodes each scalar separately and returns the first error.
+func (d scalarDecoder) firstError(s *presence, p *plan, secrets *secretNode) error {
 	if s == nil || s.node == nil {
 		return nil
 	}
 
 	switch p.shape {
 	case shapePointer:
-		return firstScalarError(s, p.elem, secrets)
+		return d.firstError(s, p.elem, secrets)
 	case shapeStruct:
 		if byteFields[p.typ] != nil {
 			break // has a custom unmarshaler
 		}
 
 		for _, f := range s.fields {
-			if err := firstScalarError(f.presence, p.fields[f.index].plan, secrets.child(p.fields[f.index].name)); err != nil {
+			if err := d.firstError(f.presence, p.fields[f.index].plan, secrets.child(p.fields[f.index].name)); err != nil {
 				return atField(p.fields[f.index].name, err)
 			}
 		}
@@ -46,7 +58,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 		return nil
 	case shapeMap:
 		for _, k := range s.keys {
-			if err := firstScalarError(k.presence, p.elem, secrets.element(k.key)); err != nil {
+			if err := d.firstError(k.presence, p.elem, secrets.element(k.key)); err != nil {
 				return atField(k.key, err)
 			}
 		}
@@ -54,7 +66,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 		return nil
 	case shapeList:
 		for i, item := range s.items {
-			if err := firstScalarError(item, p.elem, secrets.element("")); err != nil {
+			if err := d.firstError(item, p.elem, secrets.element("")); err != nil {
 				return atField(strconv.Itoa(i), err)
 			}
 		}
@@ -63,11 +75,11 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 	case shapeScalar, shapeFreeForm:
 	}
 
-	return scalarError(s.node, p, secrets)
+	return d.scalarError(s.node, p, secrets)
 }
 
 // scalarError decodes one value, and explains a failure without quoting anything that may be a secret.
-func scalarError(node *yaml.Node, p *plan, secrets *secretNode) error {
+func (d scalarDecoder) scalarError(node *yaml.Node, p *plan, secrets *secretNode) error {
 	err := node.Decode(reflect.New(p.typ).Interface())
 
 	switch {
@@ -89,7 +101,24 @@ func scalarError(node *yaml.Node, p *plan, secrets *secretNode) error {
 	case secrets.isSecret():
 		return at(node, errSecretForm)
 	default:
-		return at(node, wrongValue(p.typ, node.Value, textError(p.typ, node.Value, err)))
+		return at(node, d.valueError(p.typ, node.Value, err))
+	}
+}
+
+func (d scalarDecoder) valueError(t reflect.Type, text string, err error) error {
+	names := namesOfEnum(t)
+	isNearName := suggest.Nearest(text, names) != "" || strings.HasSuffix(text, "(0)")
+	recognized := isNearName || isNumber(text) || isAddress(text) || hostAndPort.MatchString(text)
+
+	switch {
+	case !d.discreet, recognized, t == reflect.TypeFor[cel.Expression]():
+		return wrongValue(t, text, textError(t, text, err))
+	case len(names) > 0:
+		return fmt.Errorf("invalid value: want %s", formatChoices(names))
+	case forms[t] != "":
+		return fmt.Errorf("invalid value: want %s", forms[t])
+	default:
+		return errSecretForm
 	}
 }
 

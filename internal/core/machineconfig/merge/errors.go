@@ -24,6 +24,27 @@ type Error struct {
 	Line int
 	// Err describes the problem and the remedy.
 	Err error
+
+	// Unnamed is the end of the field's pointer, if Pointer omits it. Never print it.
+	Unnamed string
+}
+
+// FullPointer is Pointer, with any unknown key that it omits. That key may be a password.
+func (e *Error) FullPointer() string { return e.Pointer + e.Unnamed }
+
+// omitUnknownKey removes an unknown field's name from an error, unless it is close to that of a field in p.
+func omitUnknownKey(err error, p *plan) {
+	located, _ := errors.AsType[*Error](err)
+	unknown, _ := errors.AsType[*UnknownFieldError](err)
+
+	if located == nil || unknown == nil || unknown.Suggestion != "" {
+		return
+	}
+
+	if last := strings.LastIndexByte(located.Pointer, '/'); last >= 0 && !p.hasFieldNamed(located.Pointer[last+1:]) {
+		located.Unnamed = located.Pointer[last:]
+		located.Pointer = located.Pointer[:last]
+	}
 }
 
 // Error implements error.

@@ -104,7 +104,7 @@ type flattener struct {
 
 func (f *flattener) leaf(text string, secrets *secretNode) {
 	// Do not mask an empty secret, because that would suggest it is set.
-	secret := text != "" && ((secrets.isSecret() && !secrets.exempts(text)) || HasUserInfo(text) || HasCredentialQuery(text))
+	secret := text != "" && ((secrets.isSecret() && !secrets.exempts(text)) || spellsCredential(text))
 	pointer := string(f.path)
 
 	f.leaves = append(f.leaves, Leaf{

@@ -90,7 +90,12 @@ func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
 	doc := &patchDocument{index: index, id: head.id, plan: p}
 
 	if err := doc.read(node, empty); err != nil {
-		return nil, inDocument(index, head.id, err)
+		err = inDocument(index, head.id, err)
+		if secretsOf(empty).hasSecrets() {
+			omitUnknownKey(err, p)
+		}
+
+		return nil, err
 	}
 
 	return doc, nil

@@ -64,6 +64,15 @@ func (p *plan) field(name string) *field {
 	return nil
 }
 
+// hasFieldNamed reports whether the type has a field of that name, at any depth.
+func (p *plan) hasFieldNamed(name string) bool {
+	if p.elem != nil {
+		return p.elem.hasFieldNamed(name)
+	}
+
+	return slices.ContainsFunc(p.fields, func(f field) bool { return f.name == name || f.plan.hasFieldNamed(name) })
+}
+
 func (f *field) at(v reflect.Value) reflect.Value {
 	if len(f.index) == 1 {
 		return v.Field(f.index[0])

@@ -162,6 +162,17 @@ func secretsOf(doc config.Document) *secretNode {
 	return n
 }
 
+// hasSecrets reports whether the node, or one below it, is secret.
+func (n *secretNode) hasSecrets() bool { return n.secret || n.any != nil || len(n.names) > 0 }
+
+// CanHoldCredentials reports whether a kind of document has fields for them. Its errors must repeat no unknown key or
+// value, which may be a password after a slip in the syntax.
+func CanHoldCredentials(kind string) bool {
+	empty, err := headOf(ID{Kind: kind}).prototype()
+
+	return err != nil || secretsOf(empty).hasSecrets()
+}
+
 // addRedacted adds the fields that Redact changes and reports whether detection succeeded.
 func (n *secretNode) addRedacted(t reflect.Type) (ok bool) {
 	defer func() {

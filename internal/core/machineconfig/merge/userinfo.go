@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/text/credential"
 )
 
 var (
@@ -32,6 +34,11 @@ func HasUserInfo(text string) bool {
 	}
 
 	return false
+}
+
+// spellsCredential reports whether a value must be masked in any field.
+func spellsCredential(text string) bool {
+	return HasUserInfo(text) || HasCredentialQuery(text) || credential.IsAssigned(text)
 }
 
 // cutAtAny returns the text before the first of the characters.

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/credential"
 )
 
 var (
@@ -78,7 +79,7 @@ func PlainSecrets(document config.Document) map[string]error {
 	found := map[string]error{}
 
 	for _, leaf := range merge.LeavesOf(document) {
-		if err := plainSecret(leaf); err != nil {
+		if err := plainText(leaf.Pointer, leaf.Value.Reveal()); err != nil {
 			found[leaf.Pointer] = err
 		}
 	}
@@ -86,16 +87,15 @@ func PlainSecrets(document config.Document) map[string]error {
 	return found
 }
 
-func plainSecret(leaf merge.Leaf) error {
-	text := leaf.Value.Reveal()
-
+// plainText returns why the text of the field at pointer is a credential, or nil.
+func plainText(pointer, text string) error {
 	switch {
-	case isAuthorization(leaf.Pointer):
+	case isAuthorization(pointer):
 		return errAuthorization
 	// The cheap substring checks rule out most values.
-	case strings.Contains(text, "@") && hasLogin(leaf.Pointer, text):
+	case strings.Contains(text, "@") && hasLogin(pointer, text):
 		return errUserInfo
-	case strings.Contains(text, "?") && hasCredentialQuery(leaf.Pointer, text):
+	case strings.Contains(text, "?") && hasCredentialQuery(pointer, text):
 		return errQuery
 	case holdsSecretManifest(text):
 		return errSecretManifest
@@ -135,7 +135,7 @@ func hasCredentialQuery(pointer, text string) bool {
 func isAuthorization(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
-	return strings.HasSuffix(strings.ToLower(parent), "headers") && (slices.Contains(credentialHeaders, strings.ToLower(name)) || suggestsSecret(name))
+	return strings.HasSuffix(strings.ToLower(parent), "headers") && (slices.Contains(credentialHeaders, strings.ToLower(name)) || credential.IsName(name))
 }
 
 // isAddress reports whether the field holds an address or a list of addresses.
@@ -196,9 +196,6 @@ func isSecretWithData(manifest *yaml.Node, lists int) bool {
 	return slices.ContainsFunc(manifestFields(manifest, "kind"), isSecret) && slices.ContainsFunc(data, hasEntries)
 }
 
-// secretWords are words in a variable name that suggest a secret.
-var secretWords = []string{"token", "secret", "password", "key"}
-
 // environments are the names of fields that hold environment variables, as a map or as a list of NAME=value.
 var environments = []string{"env", "environment", "variables"}
 
@@ -220,7 +217,7 @@ func namedSecrets(patch *merge.Patch, secrets []string) []Finding {
 					"store the file in a Secret and reference its key (contentFrom, contentsFrom: secretKeyRef), or convert it with --secrets-file"))
 			}
 
-			if name, ok := variable(leaf); ok && suggestsSecret(name) && !merge.WithinAny(leaf.Pointer, secrets) {
+			if name, ok := variable(leaf); ok && credential.IsName(name) && !merge.WithinAny(leaf.Pointer, secrets) {
 				findings = append(findings, findingf(part.ID, leaf.Pointer,
 					"the variable %s appears to hold a secret, which can be read in the patch and on the machine: keep the value in a Secret and refer to its key (envFrom, environmentFrom, variablesFrom: secretKeyRef)",
 					name))
@@ -237,7 +234,7 @@ func NamedSecrets(document config.Document) []string {
 
 	for _, leaf := range merge.LeavesOf(document) {
 		name, ok := variable(leaf)
-		if ok && suggestsSecret(name) && leaf.Value.Reveal() != "" && leaf.Value.Reveal() != name+"=" {
+		if ok && credential.IsName(name) && leaf.Value.Reveal() != "" && leaf.Value.Reveal() != name+"=" {
 			found = append(found, leaf.Pointer)
 		}
 	}
@@ -259,34 +256,4 @@ func variable(leaf merge.Leaf) (string, bool) {
 	name, _, named := strings.Cut(leaf.Value.Reveal(), "=")
 
 	return name, named
-}
-
-// gluedSecretWords match as word suffixes, as in TS_AUTHKEY and PGPASSWORD. "key" alone would match too many words.
-var gluedSecretWords = []string{"token", "secret", "password", "authkey", "apikey", "accesskey", "secretkey", "privatekey"}
-
-// lastSecretWords suggest a secret only at the end of a name, so CREDENTIALS_FILE does not match. lastHarmlessWords are
-// exceptions.
-var (
-	lastSecretWords   = []string{"pass", "passwd", "credential", "credentials"}
-	lastHarmlessWords = []string{"bypass", "compass"}
-)
-
-// suggestsSecret reports whether a name suggests a secret. It matches whole words and suffixes, so not KEYBOARD.
-func suggestsSecret(variable string) bool {
-	words := strings.FieldsFunc(strings.ToLower(variable), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
-
-	if len(words) == 0 {
-		return false
-	}
-
-	last := words[len(words)-1]
-	endsOn := func(end string) bool { return strings.HasSuffix(last, end) }
-
-	if slices.ContainsFunc(lastSecretWords, endsOn) && !slices.Contains(lastHarmlessWords, last) {
-		return true
-	}
-
-	return slices.ContainsFunc(words, func(word string) bool {
-		return slices.Contains(secretWords, word) || slices.ContainsFunc(gluedSecretWords, func(end string) bool { return strings.HasSuffix(word, end) })
-	})
 }

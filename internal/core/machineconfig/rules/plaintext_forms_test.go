@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/credential"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -78,7 +79,7 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 		"CREDENTIALS_FILE": false, "PASSENGER": false, "TOKENS": false, "http_proxy": false,
 	} {
 		t.Run(name, func(t *testing.T) {
-			check.Equal(t, want, suggestsSecret(name))
+			check.Equal(t, want, credential.IsName(name))
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/credential"
 )
 
 // namedPairs finds secret-like variables in the name/value lists of credential providers and containers. Neither list
@@ -26,7 +27,7 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 		}
 
 		name := texts[item+"/name"]
-		if !suggestsSecret(name) || texts[leaf.Pointer] == "" || merge.WithinAny(leaf.Pointer, secrets) {
+		if !credential.IsName(name) || texts[leaf.Pointer] == "" || merge.WithinAny(leaf.Pointer, secrets) {
 			continue
 		}
 
@@ -47,8 +48,8 @@ func textsByPointer(leaves []merge.Leaf) map[string]string {
 	return xslices.ToMap(leaves, func(leaf merge.Leaf) (string, string) { return leaf.Pointer, leaf.Value.Reveal() })
 }
 
-// SecretPairs returns the JSON Pointers of the values that namedPairs reports.
-func SecretPairs(leaves []merge.Leaf) []string {
+// secretPairs returns the JSON Pointers of the values that namedPairs reports.
+func secretPairs(leaves []merge.Leaf) []string {
 	return xslices.Map(namedPairs(merge.ID{}, leaves, nil), func(finding Finding) string { return finding.Field })
 }
 
@@ -75,7 +76,7 @@ func HasCredentialLine(leaf merge.Leaf) bool {
 		}
 
 		// A name that is only "key" is too generic to count.
-		if match := assignmentLine.FindStringSubmatch(line); match != nil && match[1] != "key" && suggestsSecret(match[1]) {
+		if match := assignmentLine.FindStringSubmatch(line); match != nil && match[1] != "key" && credential.IsName(match[1]) {
 			return true
 		}
 	}

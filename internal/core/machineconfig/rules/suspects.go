@@ -11,40 +11,12 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
-)
-
-const (
-	suspectName  = `([\w.-]*(?i:key|token|secret|pass|credential|auth|bearer|psk|community)[\w.-]*)`
-	suspectValue = `["']?([^\s"',]+)`
+	"github.com/maesh-dev/ichor/internal/core/text/credential"
 )
 
 var (
-	// assignments match a name and its value: in a config file or argument, in a container's env, and as two arguments.
-	assignments = []*regexp.Regexp{
-		regexp.MustCompile(suspectName + `["']?[ \t]*[=:][ \t]*` + suspectValue),
-		regexp.MustCompile(`name["']?:\s*["']?` + suspectName + `["']?,?\s*["']?value["']?:\s*` + suspectValue),
-		regexp.MustCompile(`--` + suspectName + `["']?,?\s+(?:- +)?` + suspectValue),
-	}
-
-	// directive matches a name and its value without a separator, as in .netrc.
-	directive = regexp.MustCompile(suspectName + `[ \t]+` + suspectValue)
-
-	// harmlessValue matches switches, small numbers, durations, paths, variables, flags and the start of a collection.
-	harmlessValue = regexp.MustCompile(`^(?i:true|false|null|\d{1,5}|(\d+[hms])+)$|^([/{\[]|--|\$[({]|\$[A-Z_]+$)`)
-
-	// loginName matches credential names that the rule possible-secret leaves out, because they are often harmless.
-	loginName = regexp.MustCompile(`(?i:(^|[._-])(auth|authorization|bearer|psk|r[ow]community)$)|[a-z]Key$`)
-
-	// keyName matches a name with the word "key", and credentialKey those among them that specify a credential.
-	keyName       = regexp.MustCompile(`(?i)[\w.-]*keys?\b`)
-	credentialKey = regexp.MustCompile(`(?i).*(api|access|account|auth|client|encryption|license|master|private|secret|shared|signing).*`)
-
 	// secretFlag matches the flags of Kubernetes components that take a credential.
 	secretFlag = regexp.MustCompile(`-(secret|password|token)$`)
-
-	// commentLine and valueFirst match what keeps the name of a container's variable from being followed by its value.
-	commentLine = regexp.MustCompile(`(?m)^\s*#.*$`)
-	valueFirst  = regexp.MustCompile(`- (value:.*)\s+(name:.*)`)
 
 	// publicText matches certificates and digests, which look random and are no secret.
 	publicText = regexp.MustCompile(`-----BEGIN (CERTIFICATE|PUBLIC KEY)-----[^-]*-----|sha256:[0-9a-f]{64}`)
@@ -58,11 +30,11 @@ var (
 	unnamedCredential = regexp.MustCompile(`\A\s*[^\s=]+=*\s*\z|:\$\w+\$|(?m:^\s*MONITOR\s)`)
 )
 
-// Suspects returns the JSON Pointers of the values that may be or contain a credential. It reports more than the rule
-// possible-secret, because it decides what is written to Git before anyone has read it.
+// Suspects returns the JSON Pointers of the values that may be or contain a credential. It reports more than
+// Credentials, because it decides what is written to Git before anyone has read it.
 func Suspects(document config.Document) []string {
 	leaves := merge.LeavesOf(document)
-	pointers := slices.Concat(NamedSecrets(document), SecretPairs(leaves))
+	pointers := Credentials(document)
 	texts := textsByPointer(leaves)
 
 	for _, leaf := range leaves {
@@ -93,9 +65,9 @@ func isSuspect(leaf merge.Leaf, texts map[string]string) bool {
 
 		return HasCredentialLine(leaf) || isPrivate(texts[owner+"permissions"]+texts[owner+"mode"]) || isSecretFile(file, text)
 	case parent == "extraArgs":
-		return secretFlag.MatchString(name) && !harmlessValue.MatchString(text)
+		return secretFlag.MatchString(name) && !credential.IsHarmless(text)
 	case parent == "extraTags", strings.HasSuffix(strings.ToLower(parent), "headers"):
-		return suggestsSecret(name) || MayHoldCredential(text)
+		return credential.IsName(name) || MayHoldCredential(text)
 	default:
 		return (isManifest(leaf.Pointer) || isArgument || isVariable || isPairValue) && MayHoldCredential(text)
 	}
@@ -111,7 +83,7 @@ func isPrivate(mode string) bool {
 }
 
 func isSecretFile(name, content string) bool {
-	return suggestsSecret(name) || unnamedCredential.MatchString(content) || assignsSecret(directive, content) || MayHoldCredential(content)
+	return credential.IsName(name) || unnamedCredential.MatchString(content) || credential.MayFollowName(content) || MayHoldCredential(content)
 }
 
 // MayHoldCredential reports whether a string assigns to a secret-like name, or has a login or a random-looking word.
@@ -119,38 +91,19 @@ func MayHoldCredential(text string) bool {
 	private := publicText.ReplaceAllString(text, "")
 	random := encodedKey.MatchString(private) || slices.ContainsFunc(longWord.FindAllString(private, -1), looksRandom)
 
-	return assignsInAnyForm(text) || random || hasLogin("", text)
+	return credential.MayBeAssigned(text) || random || hasLogin("", text)
 }
 
 // IsPlainManifest reports whether a value from Suspects is a manifest with only weak signs of a credential: random
 // words or generic names with "key". Helm charts are full of both, so they do not count in text that is already in Git.
 func IsPlainManifest(pointer, text string) bool {
-	withoutKeys := keyName.ReplaceAllStringFunc(text, credentialKey.FindString)
-
-	return isManifest(pointer) && !assignsInAnyForm(withoutKeys) && !hasLogin("", text)
+	return isManifest(pointer) && !credential.IsAssigned(text) && !hasLogin("", text)
 }
 
 func isManifest(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
 	return name == "manifest" || (name == "contents" && isIndex(parent))
-}
-
-// assignsInAnyForm reports whether text assigns to a secret-like name, even with "value:" before "name:".
-func assignsInAnyForm(text string) bool {
-	reordered := valueFirst.ReplaceAllString(commentLine.ReplaceAllString(text, ""), "$2\n$1")
-
-	return slices.ContainsFunc(assignments, func(form *regexp.Regexp) bool { return assignsSecret(form, text+"\n"+reordered) })
-}
-
-func assignsSecret(form *regexp.Regexp, text string) bool {
-	return slices.ContainsFunc(form.FindAllStringSubmatch(text, -1), func(match []string) bool {
-		name, value := match[1], match[2]
-
-		isSchedulingField := name == "key" || name == "topologyKey"
-
-		return !isSchedulingField && (suggestsSecret(name) || loginName.MatchString(name)) && !harmlessValue.MatchString(value)
-	})
 }
 
 var digitRun = regexp.MustCompile(`\d+`)
