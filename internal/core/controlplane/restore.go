@@ -3,6 +3,7 @@
 package controlplane
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -59,10 +60,15 @@ func explainLostQuorum(p *planner, d Decision) Decision {
 		return d
 	}
 
-	return *wait(controlplanev1.PlanEtcdQuorumLostReason,
+	return *wait(controlplanev1.PlanEtcdQuorumLostReason, "%s", LostQuorumMessage(p.Cluster.Name, lost))
+}
+
+// LostQuorumMessage names the Machines that have cost etcd its quorum, and how to restore it.
+func LostQuorumMessage(cluster string, lost []string) string {
+	return fmt.Sprintf(
 		"Etcd has lost its quorum, because these Machines are unreachable or have lost their data: %s. Start them again if you can. "+
 			"Otherwise, save the data that is left, and restore it. Begin with %s",
-		prose.Names(lost), prose.Command("etcd", "snapshot", "--cluster", p.Cluster.Name))
+		prose.Names(lost), prose.Command("etcd", "snapshot", "--cluster", cluster))
 }
 
 // membersThatCostQuorum returns the Machines whose loss has cost etcd its quorum, or nil. At least one surviving member

@@ -25,6 +25,9 @@ type Cluster struct {
 	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
 	ControlPlaneChanging bool
 
+	// Restoring is true while etcd restore replaces the control plane.
+	Restoring bool
+
 	// FailedChanges is the result of rolloutwatch.TrackFailures.
 	FailedChanges FailedChanges
 
@@ -150,6 +153,10 @@ type Vitals struct {
 	// NoResponse is true if the manager runs outside the cluster, and has lately reached neither the endpoint nor any
 	// node. Its own network may be down, and it could take nothing back anyway.
 	NoResponse bool
+
+	// MajorityUnreachable is true if the endpoint fails, and most control-plane nodes do not respond. It is read only
+	// while a change is watched.
+	MajorityUnreachable bool
 
 	// Etcd and APIServers are set only if rolloutwatch.NeedsControlPlane holds.
 	Etcd       etcd.Cluster

@@ -255,3 +255,26 @@ func survives(c *bubble.Cluster, random *rand.Rand, harm func()) {
 	c.Converge()
 	c.Expect(bubble.Count(c.Nodes(""), restored)).To(Equal(len(before)))
 }
+
+// Two of three control-plane nodes lose power while a worker's change is checked, or while it is watched. The change
+// must stay, and the rollout must end without a retry once they are back.
+func TestLostQuorumTakesNoChangeBack(t *testing.T) {
+	for name, reach := range map[string]func(*bubble.Cluster){
+		"during the checks": func(c *bubble.Cluster) { c.RunTo("w1", nodeops.StepVerify) },
+		"during the watch":  (*bubble.Cluster).Converge,
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+				c.Patch("environment", "w", bubble.Environment)
+				reach(c)
+				c.Node("cp2").PowerOff()
+				c.Node("cp3").PowerOff()
+				c.RunFor(20 * bubble.Timing.Tolerance)
+				c.Expect(c.Plan().InsistID).To(BeEmpty(), "no change is blamed")
+				c.Repair()
+				c.Converge()
+				c.Expect(c.Order()).To(HaveExactElements("w1"))
+			})
+		})
+	}
+}

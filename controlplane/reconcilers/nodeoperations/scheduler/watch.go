@@ -46,6 +46,7 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 
 	v.Timing = s.OperationTiming
 	v.Revision = s.Revision
+	v.Restoring = s.TCP.Annotations[controlplanev1.EtcdRestoreAnnotation] != ""
 	v.Insist = nodeops.Revision(s.TCP.Annotations[controlplanev1.InsistAnnotation])
 
 	if err := s.trackFailures(ctx, v); err != nil {
@@ -136,6 +137,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 	query.Wait()
 
 	vitals.NoResponse = s.RunsOutside && s.nothingResponds(ctx, v, vitals.Endpoint != "")
+	vitals.MajorityUnreachable = vitals.Endpoint != "" && s.Memory.Verdict().Watching && s.majorityUnreachable(ctx, v)
 	s.remembered.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
 
 	return vitals
@@ -211,4 +213,36 @@ func (s watcher) anyNodeResponds(ctx context.Context, v *clusterView) bool {
 	queries.Wait()
 
 	return responded.Load()
+}
+
+// majorityUnreachable queries the control-plane nodes at once. The executors' polls would show an outage only after the
+// endpoint's tolerance has passed.
+func (s watcher) majorityUnreachable(ctx context.Context, v *clusterView) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.OperationTiming.Tolerance/2)
+	defer cancel()
+
+	var (
+		unreachable atomic.Int64
+		queries     sync.WaitGroup
+		members     int64
+	)
+
+	for i := range v.Machines {
+		m := &v.Machines[i]
+		if !m.ControlPlane || m.Unjoined {
+			continue
+		}
+
+		members++
+
+		queries.Go(func() {
+			if _, err := s.Talos.Probe(ctx, m.Name); err != nil {
+				unreachable.Add(1)
+			}
+		})
+	}
+
+	queries.Wait()
+
+	return 2*unreachable.Load() > members
 }

@@ -170,7 +170,7 @@ func (o *InitOptions) Run(ctx context.Context) error {
 	}
 
 	_, err = fmt.Fprintf(o.Out, "Wrote %s to %s.\n%[4]s\n\nReview the files, then install Talos on the hosts with:\n\n"+
-		"  %[5]s\n\nWith a management cluster of your own, run '%[6]s' instead.\n\n%[3]s",
+		"  %[5]s\n\nWith a management cluster of your own, run '%[6]s' instead.\n%[3]s",
 		prose.Plural(len(files), "file"), o.Directory, erasedDisksTable(erased), o.Secrets.Advice(),
 		prose.ShellWords("clusterctl-ichor", "up", o.Directory, "--secrets-file", o.Secrets.Name), prose.ShellWords("kubectl", "apply", "-f", o.Directory))
 

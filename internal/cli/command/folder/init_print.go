@@ -45,14 +45,14 @@ func hostsTable(found []scaffold.Host) string {
 
 func erasedDisksTable(erased []scaffold.Erasure) string {
 	if len(erased) == 0 {
-		return "That erases no disk.\n"
+		return ""
 	}
 
 	rows := xslices.Map(erased, func(each scaffold.Erasure) string {
 		return fmt.Sprintf("  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
 	})
 
-	return console.AlignColumns("That ERASES these disks:\n\n"+strings.Join(rows, ""), 2)
+	return "\n" + console.AlignColumns("That ERASES these disks:\n\n"+strings.Join(rows, ""), 2)
 }
 
 // describeDisk returns the columns of a disk, separated by tabs.

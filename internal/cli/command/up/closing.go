@@ -29,6 +29,10 @@ func (f *follower) explain(ctx context.Context, lines progress) string {
 		return l
 	}))
 
+	if message := f.run.latest.lostQuorum(); message != "" {
+		return lines.with(down).String() + "\n" + f.run.forFolder(f.run.latest.hostNamer()(message))
+	}
+
 	parts := []string{withCauses.String()}
 
 	if m, state := f.run.latest.stoppedMachine(); m != nil {
@@ -72,8 +76,14 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 
 	lines = append(lines, "If you have fixed the cause elsewhere, run "+state.Failure.RetryAdvice(consent.HostOf(m)))
 
-	if id := f.run.latest.plan.InsistID; id != "" {
-		lines = append(lines, "As a last resort, to apply the change whatever it breaks, run "+prose.Command("insist", id))
+	const lastResort = "As a last resort, to apply the change whatever it breaks, run "
+
+	switch id := f.run.latest.plan.InsistID; {
+	case id == "":
+	case f.forever: // The ID can change while the run goes on.
+		lines = append(lines, lastResort+"the insist command from "+prose.Command("plan"))
+	default:
+		lines = append(lines, lastResort+prose.Command("insist", id))
 	}
 
 	return f.run.forFolder(strings.Join(lines, "\n  - "))

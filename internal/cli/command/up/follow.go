@@ -40,6 +40,12 @@ type follower struct {
 	started time.Time
 	printed map[string]string
 
+	// noted holds when each printed event last happened, by its name.
+	noted map[string]time.Time
+
+	// advised is the failure whose remedies were printed last.
+	advised string
+
 	board board
 
 	// screen is nil unless a frame is on the terminal.
@@ -62,6 +68,7 @@ type follower struct {
 // follow shows progress until the cluster is up to date, or is blocked (a RefusalError). With forever, it keeps going.
 func (r *run) follow(ctx context.Context, forever bool) error {
 	f := &follower{run: r, started: time.Now(), changed: time.Now(), printed: map[string]string{}, forever: forever}
+	f.noted = map[string]time.Time{}
 	f.board.logged = map[string]line{}
 
 	defer f.closeScreen()
@@ -171,7 +178,12 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	f.last = current
 	f.board.update(current, time.Now())
 
+	f.printLostQuorum(s)
 	f.showIfCurrent(s)
+
+	if f.forever {
+		f.printUnasked(reading, s)
+	}
 
 	if s.plan.CARotation != "" {
 		f.print("CA", s.plan.CARotation)
@@ -191,19 +203,18 @@ func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool
 	isBlocked := f.board.blockedFor(s.blockedPeriod(), time.Now())
 
 	switch {
-	case (f.complete || isBlocked) && time.Now().Before(watchEnds):
+	case (f.complete || isBlocked) && time.Now().Before(watchEnds) && s.lostQuorum() == "":
 		f.print(f.run.Folder.Cluster.Name, fmt.Sprintf(
 			"Watching the config change until %s, to take it back if the cluster suffers. Ctrl-C skips that", watchEnds.Local().Format(time.TimeOnly)))
 
 		return false, nil
 	case f.complete:
+		f.advised = ""
 		f.print(f.run.Folder.Cluster.Name, "All nodes are up to date")
 
 		return true, nil
 	case isBlocked && f.forever:
-		if m, state := s.stoppedMachine(); m != nil && !state.Record.Stuck {
-			f.print(f.run.Folder.Cluster.Name, f.remedies(m, state))
-		}
+		f.printRemedies(s)
 
 		return false, nil
 	case isBlocked:
@@ -215,6 +226,29 @@ func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool
 		return false, refusef("Cluster %s is blocked:%s", f.run.Folder.Cluster.Name, f.explain(ctx, blockers))
 	default:
 		return false, f.checkStalled(ctx)
+	}
+}
+
+// printLostQuorum prints how to restore etcd before any line that follows from its loss, and only once.
+func (f *follower) printLostQuorum(s snapshot) {
+	message := s.lostQuorum()
+	f.printChange("Quorum", message)
+
+	if message != "" {
+		f.board.omitDetails(progress{{name: s.controlPlane.Name}})
+	}
+}
+
+// printRemedies prints the cause and the remedies of a failure, once. A lost quorum comes before any other remedy.
+func (f *follower) printRemedies(s snapshot) {
+	m, state := s.stoppedMachine()
+	if m == nil || state.Record.Stuck || s.lostQuorum() != "" {
+		return
+	}
+
+	if cause := s.hostNamer()(m.Name + ": " + state.Failure.Message); cause != f.advised {
+		f.advised = cause
+		f.print(f.run.Folder.Cluster.Name, f.run.forFolder(cause)+". "+f.remedies(m, state))
 	}
 }
 

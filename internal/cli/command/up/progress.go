@@ -154,6 +154,10 @@ func assessProgress(s snapshot) progress {
 		}
 	}
 
+	if s.lostQuorum() != "" {
+		lines = lines.withoutConsequences()
+	}
+
 	if status := s.controlPlaneStatus(); status.activity != done {
 		add(s.controlPlane.Name, status)
 	}
@@ -390,8 +394,8 @@ func (s snapshot) controlPlaneStatus() line {
 	replicasReady := ptr.Deref(tcp.Status.ReadyReplicas, 0) == ptr.Deref(tcp.Spec.Replicas, 1)
 
 	switch {
-	case tcpPlan.Reason == controlplanev1.PlanEtcdQuorumLostReason && !statusStale:
-		return line{detail: tcpPlan.Message, factual: true, activity: blocked}
+	case s.lostQuorum() != "":
+		return line{detail: s.lostQuorum(), factual: true, activity: blocked}
 	case tcpPlan.Reason == controlplanev1.PlanSecondClusterReason:
 		return line{step: "Found a second cluster", detail: tcpPlan.Message, factual: true, activity: blocked}
 	case s.plan.TakingBack:

@@ -59,6 +59,9 @@ type Symptom struct {
 
 	// Lasting is true once it has outlasted its tolerance. SinceChange is true if it began during a watched rollout.
 	Lasting, SinceChange bool
+
+	// QuorumLost is true if it was last seen while Verdict.QuorumLost was.
+	QuorumLost bool
 }
 
 // Symptoms are those of a cluster.
@@ -105,6 +108,18 @@ func (w *watcher) observe(before Symptoms) {
 			w.add(before, etcdSymptom(m.Name), w.lastChanged, "the etcd member of Machine "+m.Name+" is unhealthy")
 		}
 	}
+}
+
+// quorumLost returns Verdict.QuorumLost, given the symptoms of the previous call. A change of the only control-plane
+// node can be what cut that node off, so it is still blamed.
+func (w *watcher) quorumLost(before Symptoms) bool {
+	sole := w.SoleControlPlane()
+	changeMayBeCause := sole != nil && w.watchedAndDesired[sole.State.History.Trial.Rollout]
+
+	nodesLost := w.Vitals.MajorityUnreachable && !w.Vitals.NoResponse && !changeMayBeCause
+	notBackYet := w.EndpointFails && before[SymptomKey{Name: symptomEndpoint}].QuorumLost
+
+	return w.Restoring || nodesLost || notBackYet
 }
 
 // rebooting reports whether the Machine's operation has taken its node down, or waits for it to return.
@@ -169,6 +184,8 @@ func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine,
 	symptom.Problem = problem
 	symptom.Lasting = w.Now.Sub(symptom.Since) >= tolerance
 	symptom.SinceChange = symptom.SinceChange && w.lastChanged != nil // only while some change is watched
+	symptom.SinceChange = symptom.SinceChange && !w.QuorumLost
+	symptom.QuorumLost = w.QuorumLost
 
 	w.Symptoms[key] = symptom
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
@@ -45,6 +47,10 @@ type Verdict struct {
 
 	// Offline is true if none of several control-plane nodes responds, nor anything else. No one change explains that.
 	Offline bool
+
+	// QuorumLost is true from when most control-plane nodes are unreachable until the endpoint serves again, and during
+	// a restore. That explains every failure, so none counts against a change.
+	QuorumLost bool
 
 	// FailedRollouts holds the rollouts that are to be taken back.
 	FailedRollouts map[string]bool
@@ -123,6 +129,8 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 			w.index(m)
 		}
 	}
+
+	w.QuorumLost = w.quorumLost(before)
 
 	w.observe(before)
 
@@ -246,7 +254,7 @@ func (w *watcher) evaluate() {
 			continue
 		}
 
-		if lostInReboot(m) && !trial.MayBeReclaimed() {
+		if lostInReboot(m) && !trial.MayBeReclaimed() && !w.QuorumLost {
 			w.failRollout(m, "the node did not return from its reboot")
 		}
 
@@ -260,6 +268,15 @@ func (w *watcher) evaluate() {
 	}
 
 	w.Watching = len(watched) > 0
+
+	w.evaluateSymptoms(watched)
+}
+
+// evaluateSymptoms blames each symptom that followed a change on one of the watched Machines, or suspects it.
+func (w *watcher) evaluateSymptoms(watched []*nodeops.Machine) {
+	if w.Vitals.MajorityUnreachable { // no worker's change can cause that
+		watched = xslices.Filter(watched, func(m *nodeops.Machine) bool { return m.ControlPlane })
+	}
 
 	for _, key := range w.Symptoms.oldestFirst() {
 		symptom := w.Symptoms[key]

@@ -152,3 +152,51 @@ func TestManifestChangeIsBlamedOnlyForAWorkerThatWasHealthyBefore(t *testing.T) 
 		})
 	}
 }
+
+// Every node has a watched change, and the endpoint and the worker fail. Each case lists the states that the control
+// plane goes through, each for a minute.
+func TestLostQuorumIsBlamedOnNoChange(t *testing.T) {
+	type state struct{ unreachable, restoring, serves bool }
+
+	for name, test := range map[string]struct {
+		controlPlanes int
+		states        []state
+		blamed        string
+	}{
+		"the control plane responds":        {controlPlanes: 3, states: []state{{}}, blamed: "w1"},
+		"most of it is unreachable":         {controlPlanes: 3, states: []state{{unreachable: true}}},
+		"its nodes are back before the API": {controlPlanes: 3, states: []state{{unreachable: true}, {}}},
+		"the API is back before the worker": {controlPlanes: 3, states: []state{{unreachable: true}, {serves: true}}},
+		"the manager starts in a restore":   {controlPlanes: 1, states: []state{{restoring: true}, {}}},
+		"the only node is cut off":          {controlPlanes: 1, states: []state{{unreachable: true}}, blamed: "cp1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "its Node is not ready"}}}
+
+			for i := range test.controlPlanes {
+				c.Machines = append(c.Machines, nodeops.Machine{Name: fmt.Sprint("cp", i+1), ControlPlane: true})
+			}
+
+			for i := range c.Machines {
+				c.Machines[i].State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now}
+			}
+
+			var verdict rolloutwatch.Verdict
+
+			for _, each := range test.states {
+				c.Restoring = each.restoring
+				c.Vitals = nodeops.Vitals{MajorityUnreachable: each.unreachable}
+
+				if !each.serves {
+					c.Vitals.Endpoint = "timeout"
+				}
+
+				verdict = rolloutwatch.Watch(c, verdict.Symptoms)
+				c.Now = c.Now.Add(time.Minute)
+				verdict = rolloutwatch.Watch(c, verdict.Symptoms)
+
+				NewWithT(t).Expect(verdict.BlamedMachine).To(Equal(test.blamed))
+			}
+		})
+	}
+}

@@ -118,8 +118,35 @@ func decide(o *Operation) Decision {
 	case mustDeferCleanup(o):
 		return storeOnly(deferCleanup(o))
 	default:
-		return restoreDefaultFirst(o, rebootIfRequested(o, enforceDeadline(o, rules.run(o))))
+		return runStep(o, rules)
 	}
+}
+
+func runStep(o *Operation, rules Rules) Decision {
+	if checksNeedQuorum(o) {
+		return waitForQuorum(o)
+	}
+
+	return restoreDefaultFirst(o, rebootIfRequested(o, enforceDeadline(o, rules.run(o))))
+}
+
+// checksNeedQuorum reports whether the step would blame a config change for the loss of etcd's quorum.
+func checksNeedQuorum(o *Operation) bool {
+	record := &o.State.Record
+	checking := slices.Contains([]nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepCanaryAfter, nodeops.StepWorkloads}, record.Step)
+
+	return o.Verdict.QuorumLost && checking && record.Work.Kind == nodeops.KindConfig && !record.Work.GoesBack() && !record.Stuck
+}
+
+// waitForQuorum suspends the checks, and keeps their deadline away. That of try mode is Talos' own.
+func waitForQuorum(o *Operation) Decision {
+	forgetChecks(&o.State.Record)
+
+	if o.State.Record.Step != nodeops.StepTry && o.elapsed() >= o.Timing.Tolerance {
+		o.State.Record.Since = o.Now
+	}
+
+	return o.wait("etcd has lost its quorum, so the change is checked once the Kubernetes API is back")
 }
 
 // managerIsOffline reports whether the manager's own network explains why the node is unreachable.
@@ -127,16 +154,21 @@ func managerIsOffline(o *Operation) bool {
 	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
 }
 
-// waitForNetwork waits without a deadline. It forgets any harm short of a crash, which the lost network may explain.
+// waitForNetwork waits without a deadline.
 func waitForNetwork(o *Operation) Decision {
-	if o.State.Record.Harm.Severity < health.Restarting {
-		o.State.Record.Harm = nodeops.Harm{}
-	}
-
-	o.State.Record.Healthy = nodeops.Healthy{}
-	o.State.Record.ProbeFailingSince = time.Time{}
+	forgetChecks(&o.State.Record)
 
 	return o.wait("Ichor cannot reach any node; check the network of the computer that it runs on")
+}
+
+// forgetChecks starts the checks again. It forgets any harm short of a crash, which an outage may explain.
+func forgetChecks(record *nodeops.Record) {
+	if record.Harm.Severity < health.Restarting {
+		record.Harm = nodeops.Harm{}
+	}
+
+	record.Healthy = nodeops.Healthy{}
+	record.ProbeFailingSince = time.Time{}
 }
 
 // enforceDeadline returns d, unless d keeps waiting in the step past its deadline. It then applies the step's Overdue
