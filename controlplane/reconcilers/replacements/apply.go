@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/replacement"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -144,7 +145,7 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, hol
 	}
 
 	if hold.Blocks() && hold.Reason != current.Reason {
-		r.Recorder.Eventf(updated, nil, reasons.Of(hold.Reason).EventType(), hold.Reason, "Delete", "%s", prose.Shorten("Keeping the Machine: "+hold.Message))
+		r.Recorder.Eventf(updated, nil, reasons.Of(hold.Reason).EventType(), hold.Reason, "Delete", "%s", "Keeping the Machine: "+storage.BriefHold(machine, hold.Message))
 	}
 
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Forecast tells for many Machines whether their deletion could finish. It reads the workload cluster once, when it is
@@ -40,7 +41,7 @@ func NewForecast(
 	return &Forecast{cluster: cluster, tcp: tcp, storages: storages, reader: reader, states: map[string]storage.Cluster{}}, err
 }
 
-// Delete returns the verdict on deleting a Machine while other nodes leave.
+// Delete returns the verdict on deleting a Machine while other nodes leave. One that blocks ends with the way out.
 func (f *Forecast) Delete(ctx context.Context, machine *clusterv1.Machine, leaving []string) storage.Verdict {
 	request, err := RequestFor(f.cluster, f.storages, machine)
 	if err != nil {
@@ -63,5 +64,12 @@ func (f *Forecast) Delete(ctx context.Context, machine *clusterv1.Machine, leavi
 		return storage.Permit("")
 	}
 
-	return state.Guards(request.Policy).Delete(request)
+	guards := state.Guards(request.Policy)
+
+	verdict := guards.Delete(request)
+	if !verdict.MayStart() {
+		verdict.Detail = prose.JoinNonEmpty(". ", verdict.Detail, storage.WayOut(machine, guards, request))
+	}
+
+	return verdict
 }

@@ -53,7 +53,9 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	}
 
 	if !verdict.MayStart() {
-		return verdict.Message(), verdict.NeedsUser()
+		message := verdict.Message() + ". " + storage.WayOut(machine, state.Guards(request.Policy), request)
+
+		return storage.BriefHold(machine, message), verdict.NeedsUser()
 	}
 
 	return "", false

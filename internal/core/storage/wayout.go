@@ -45,23 +45,29 @@ func WayOut(machine *clusterv1.Machine, systems System, request Request) string 
 	request.AcceptedLosses = slices.Compact(slices.Sorted(slices.Values(slices.Concat(request.AcceptedLosses, names))))
 
 	if verdict.MayStart() || !systems.Delete(request).MayStart() {
-		return wayOut(machine, loss+" without a further check", removeHooks()...)
+		return wayOut(loss+" without a further check", removeHooks(machine))
 	}
 
-	return wayOut(machine, loss, "--overwrite", bootstrapv1.AcceptDataLossAnnotation+"="+strings.Join(request.AcceptedLosses, ","))
+	return wayOut(loss, kubectl("annotate", machine, "--overwrite", bootstrapv1.AcceptDataLossAnnotation+"="+strings.Join(request.AcceptedLosses, ",")))
 }
 
 // UncheckedWayOut is WayOut for a deletion whose volumes are unknown.
 func UncheckedWayOut(machine *clusterv1.Machine) string {
-	return wayOut(machine, " and give up any data on this node unchecked", removeHooks()...)
+	return wayOut(" and give up any data on this node unchecked", removeHooks(machine))
 }
 
-func removeHooks() []string {
-	return []string{controlplanev1.StoragePreDrainHookAnnotation + "-", controlplanev1.StoragePreTerminateHookAnnotation + "-"}
+// removeHooks returns the command that removes the storage hooks. Ichor would restore them on a Machine that is not deleted.
+func removeHooks(machine *clusterv1.Machine) string {
+	command := kubectl("annotate", machine, controlplanev1.StoragePreDrainHookAnnotation+"-", controlplanev1.StoragePreTerminateHookAnnotation+"-")
+	if machine.DeletionTimestamp.IsZero() {
+		return kubectl("delete", machine, "--wait=false") + " && " + command
+	}
+
+	return command
 }
 
-func wayOut(machine *clusterv1.Machine, loss string, annotate ...string) string {
-	return fmt.Sprintf("%s%s, run in the management cluster: %s", wayOutPrefix, loss, kubectl("annotate", machine, annotate...))
+func wayOut(loss, command string) string {
+	return fmt.Sprintf("%s%s, run in the management cluster: %s", wayOutPrefix, loss, command)
 }
 
 func kubectl(verb string, machine *clusterv1.Machine, arguments ...string) string {

@@ -85,7 +85,7 @@ func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	if m.DeletionTimestamp.IsZero() {
 		held := controlplanev1.MachineDeletionAllowedCondition
 
-		return nodeops.Blocker{Reason: conditions.GetReason(m, held), Message: conditions.GetMessage(m, held)}
+		return nodeops.Blocker{Reason: conditions.GetReason(m, held), Message: storage.BriefHold(m, conditions.GetMessage(m, held))}
 	}
 
 	if hold := storage.Hold(m); hold != nil {

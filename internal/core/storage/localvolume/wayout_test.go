@@ -30,7 +30,7 @@ func TestWayOutOfAHoldNamesEveryClaimAndACommandThatEndsIt(t *testing.T) {
 		removeHooks = annotate + controlplanev1.StoragePreDrainHookAnnotation + "- " + controlplanev1.StoragePreTerminateHookAnnotation + "-"
 	)
 
-	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "m"}}
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "m", DeletionTimestamp: new(metav1.Now())}}
 
 	f := newFixture()
 	f.request.AcceptedLosses = []string{"pv-db"}
@@ -60,9 +60,15 @@ func TestWayOutOfAHoldNamesEveryClaimAndACommandThatEndsIt(t *testing.T) {
 	}
 }
 
+func TestWayOutRemovesTheHooksOnlyOnceTheMachineIsDeleted(t *testing.T) {
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "m"}}
+
+	NewWithT(t).Expect(storage.UncheckedWayOut(machine)).To(ContainSubstring(": kubectl delete -n team machines.cluster.x-k8s.io m --wait=false && kubectl annotate "))
+}
+
 func TestBriefHoldHasAllOfTheWayOutOrNone(t *testing.T) {
 	g := NewWithT(t)
-	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "m"}}
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "m", DeletionTimestamp: new(metav1.Now())}}
 	wayOut := ". " + storage.UncheckedWayOut(machine)
 	cause := strings.Repeat("x", 700)
 
