@@ -48,7 +48,6 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "AcceptDisksAnnotation", "Machine"},
 	{"controlplane", "EraseVolumesAnnotation", "Machine"},
 	{"controlplane", "LastKnownNodeAnnotation", "Machine"},
-	{"controlplane", "DeletionGuardAnnotation", "Machine"},
 	{"bootstrap", "ValueAnnotationPrefix", "Machine"},
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine"},
 	{"bootstrap", "AcknowledgeStrictLocalAnnotation", "Machine"},
