@@ -56,6 +56,18 @@ func (r *Reconciler) scale(ctx context.Context, set *clusterv1.MachineSet, repli
 	return nil
 }
 
+// setVersion returns the Machine as it is afterwards. Its MachineSet keeps the version that it finds.
+func (r *Reconciler) setVersion(ctx context.Context, machine *clusterv1.Machine, version string) (*clusterv1.Machine, error) {
+	updated := machine.DeepCopy()
+	updated.Spec.Version = version
+
+	if err := r.Client.Patch(ctx, updated, objects.IfUnchanged(machine)); client.IgnoreNotFound(err) != nil {
+		return machine, fmt.Errorf("set the version of Machine %s: %w", machine.Name, err)
+	}
+
+	return updated, nil
+}
+
 // updateMetadata writes the annotations and the owner, and returns the Machine as it is afterwards.
 func (r *Reconciler) updateMetadata(
 	ctx context.Context, cluster *clusterv1.Cluster, machine *clusterv1.Machine, decision replacement.Decision,

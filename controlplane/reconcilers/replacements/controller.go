@@ -86,7 +86,7 @@ func inputsOf(m *clusterv1.Machine) map[string]string {
 
 	for _, key := range []string{
 		controlplanev1.DeletionGuardAnnotation, bootstrapv1.AcceptDataLossAnnotation, clusterv1.DeleteMachineAnnotation,
-		clusterv1.PendingAcknowledgeMoveAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
+		clusterv1.PendingAcknowledgeMoveAnnotation, clusterv1.UpdateInProgressAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
 	} {
 		if value, set := m.Annotations[key]; set {
 			inputs[key] = value
@@ -138,8 +138,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 
 	for i := range input.Machines {
-		decision := decisions.Machines[input.Machines[i].Name]
-		errs = append(errs, r.apply(ctx, cluster, &input.Machines[i], decision))
+		machine := &input.Machines[i]
+		decision := decisions.Machines[machine.Name]
+
+		if decisions.Following[machine.Name] {
+			machine, err = r.setVersion(ctx, machine, tcp.Spec.Version)
+			errs = append(errs, err)
+		}
+
+		errs = append(errs, r.apply(ctx, cluster, machine, decision))
 
 		// A window opens or closes, and a volume changes, without an event.
 		if decision.Hold.Blocks() || decision.Chosen {

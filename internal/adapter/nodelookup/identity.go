@@ -31,6 +31,9 @@ type Identity struct {
 
 	linked, providerID, systemUUID string
 
+	// lastKnown is the name that its Node has had. Unlike linked, it survives a move.
+	lastKnown string
+
 	// names and addresses are those that the Node is likely to have.
 	names, addresses []string
 
@@ -42,6 +45,7 @@ type Identity struct {
 func Of(machine *clusterv1.Machine, host *infrastructurev1.TalosHost, machines []clusterv1.Machine) Identity {
 	i := Identity{linked: machine.Status.NodeRef.Name, providerID: machine.Spec.ProviderID, names: []string{machine.Name}, taken: map[string]bool{}}
 	i.addAddresses(machine.Status.Addresses)
+	i.lastKnown = new(talos.MachineOf(machine)).LastKnownNodeName()
 
 	// A TalosHost records when it is sent a config. Any other machine may boot once it has bootstrap data.
 	usesHost := machine.Spec.InfrastructureRef.APIGroup == infrastructurev1.GroupVersion.Group
@@ -113,6 +117,11 @@ func (i Identity) Find(nodes []corev1.Node) string {
 			name = nodes[j].Name
 			best = evidence
 		}
+	}
+
+	// A Node that was deleted cannot be linked again, but volumes still name it.
+	if name == "" && !slices.ContainsFunc(nodes, func(node corev1.Node) bool { return node.Name == i.lastKnown }) {
+		return i.lastKnown
 	}
 
 	return name

@@ -39,7 +39,18 @@ func (m *Machine) KnownAddresses() []clusterv1.MachineAddress {
 // fallback returns the node that LastKnownNodeAnnotation records, for a Machine whose infrastructure provider reports
 // no IP address. It is empty for any other Machine, and if the annotation names no Node.
 func (m *Machine) fallback() lastKnown {
-	if m.LastKnown == "" || m.ReportsIP() {
+	if m.ReportsIP() {
+		return lastKnown{}
+	}
+
+	return m.recorded()
+}
+
+// LastKnownNodeName returns the name of the Node that the Machine has had, or "".
+func (m *Machine) LastKnownNodeName() string { return m.recorded().NodeName }
+
+func (m *Machine) recorded() lastKnown {
+	if m.LastKnown == "" {
 		return lastKnown{}
 	}
 

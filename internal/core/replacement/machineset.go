@@ -83,12 +83,14 @@ func (p *planner) cancelScaleDown(set *clusterv1.MachineSet, surplus int) int {
 
 // decideOnMember decides on one deletion. surplus is true if the MachineSet has more Machines than it wants.
 func (p *planner) decideOnMember(set *clusterv1.MachineSet, m *clusterv1.Machine, surplus bool) Decision {
-	if !isGuardable(m) {
-		return Decision{}
+	var hold admission.Blocker
+	if isGuardable(m) {
+		hold = p.admit(m, p.requestFor(set, m))
 	}
 
-	hold := p.admit(m, p.requestFor(set, m))
 	if !hold.Blocks() {
+		p.staying[m.Labels[clusterv1.MachineDeploymentNameLabel]]--
+
 		return Decision{Chosen: surplus && set.DeletionTimestamp.IsZero()}
 	}
 

@@ -71,6 +71,9 @@ type Decisions struct {
 
 	// Replicas has the MachineSets that are to get replicas back, which a reverted rollout had taken from them.
 	Replicas map[string]int32
+
+	// Following names the Machines that are to get the control plane's version, because their MachineSet has none.
+	Following map[string]bool
 }
 
 type planner struct {
@@ -78,6 +81,9 @@ type planner struct {
 
 	decisions map[string]Decision
 	replicas  map[string]int32
+
+	// staying counts the Machines of each MachineDeployment's MachineSets whose deletion is not admitted.
+	staying map[string]int
 
 	// leaving names the Nodes that are being deleted, or may be from now on.
 	leaving []string
@@ -89,7 +95,7 @@ func Decide(in *Input) Decisions {
 		return Decisions{}
 	}
 
-	p := &planner{Input: in, decisions: map[string]Decision{}, replicas: map[string]int32{}}
+	p := &planner{Input: in, decisions: map[string]Decision{}, replicas: map[string]int32{}, staying: map[string]int{}}
 	members := map[string][]*clusterv1.Machine{}
 
 	var aside []*clusterv1.Machine
@@ -105,6 +111,7 @@ func Decide(in *Input) Decisions {
 			aside = append(aside, m)
 		case set != "":
 			p.decisions[m.Name] = Decision{Guarded: isGuardable(m)}
+			p.staying[m.Labels[clusterv1.MachineDeploymentNameLabel]]++
 		}
 
 		members[set] = append(members[set], m)
@@ -114,11 +121,29 @@ func Decide(in *Input) Decisions {
 		p.decideOnAside(m)
 	}
 
+	following := map[string]bool{}
+
 	for i := range in.Sets {
-		p.decideOnSet(&in.Sets[i], members[in.Sets[i].Name])
+		set := &in.Sets[i]
+		p.decideOnSet(set, members[set.Name])
+
+		for _, m := range members[set.Name] {
+			if set.Spec.Template.Spec.Version == "" && p.lacksVersion(m) {
+				following[m.Name] = true
+			}
+		}
 	}
 
-	return Decisions{Machines: p.decisions, Replicas: p.replicas}
+	return Decisions{Machines: p.decisions, Replicas: p.replicas, Following: following}
+}
+
+// lacksVersion reports whether a Machine that follows its control plane needs that version in its spec. Cluster API
+// never calls a Machine without one up to date. It gets it only once it has joined, with the version that was running.
+func (p *planner) lacksVersion(m *clusterv1.Machine) bool {
+	joined := m.Status.NodeRef.IsDefined() && nodeops.Covers(m)
+	busy := isDeleted(m) || metav1.HasAnnotation(m.ObjectMeta, clusterv1.UpdateInProgressAnnotation)
+
+	return joined && !busy && m.Spec.Version != p.ControlPlane.Spec.Version
 }
 
 // noteDeletion counts a deletion that has begun. If storage holds it while the node is down, its replacement does not wait.

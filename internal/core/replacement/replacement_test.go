@@ -52,7 +52,7 @@ func newPool() *pool {
 	for i, name := range []string{"a", "b", "c"} {
 		m := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{
 			Name: name, CreationTimestamp: ago(9 - i), OwnerReferences: controlledBy("MachineSet", "old"),
-			Labels:      map[string]string{clusterv1.MachineSetNameLabel: "old"},
+			Labels:      map[string]string{clusterv1.MachineSetNameLabel: "old", clusterv1.MachineDeploymentNameLabel: "md"},
 			Annotations: map[string]string{controlplanev1.StoragePreDrainHookAnnotation: "", controlplanev1.StoragePreTerminateHookAnnotation: ""},
 		}}
 		m.Spec.ProviderID = "sim://" + name
@@ -69,7 +69,8 @@ func (p *pool) addSet(name, revision string, replicas int32, created metav1.Time
 	p.Sets = append(p.Sets, clusterv1.MachineSet{
 		ObjectMeta: metav1.ObjectMeta{
 			Name: name, CreationTimestamp: created, OwnerReferences: controlledBy("MachineDeployment", "md"),
-			Annotations: map[string]string{clusterv1.RevisionAnnotation: revision},
+			Labels:      map[string]string{clusterv1.MachineDeploymentNameLabel: "md"},
+			Annotations: map[string]string{clusterv1.RevisionAnnotation: revision, clusterv1.MaxReplicasAnnotation: "4"},
 		},
 		Spec: clusterv1.MachineSetSpec{Replicas: &replicas, Selector: metav1.LabelSelector{MatchLabels: map[string]string{clusterv1.MachineSetNameLabel: name}}},
 	})
@@ -202,6 +203,10 @@ func TestScaleDownTakesTheMachinesThatHoldNoImmovableData(t *testing.T) {
 	newestFirst := func(p *pool) { p.Sets[0].Spec.Deletion.Order = clusterv1.NewestMachineSetDeletionOrder }
 	setDeleted := func(p *pool) { p.Sets[0].DeletionTimestamp = new(ago(1)) }
 	clusterDeleted := func(p *pool) { p.ControlPlane = nil }
+	pending := func(p *pool) {
+		p.machine("c").Spec.ProviderID = ""
+		p.machine("c").Status = clusterv1.MachineStatus{}
+	}
 	justMoved := func(p *pool) {
 		p.Sets[0].Annotations[clusterv1.MachineSetReceiveMachinesFromMachineSetsAnnotation] = "older"
 		annotate("a", clusterv1.PendingAcknowledgeMoveAnnotation, "")(p)
@@ -212,6 +217,7 @@ func TestScaleDownTakesTheMachinesThatHoldNoImmovableData(t *testing.T) {
 		"in Cluster API's order":            {edits: []edit{scaleTo(2)}, want: want{"a": chosen}},
 		"in the MachineSet's order":         {edits: []edit{scaleTo(2), newestFirst}, want: want{"c": chosen}},
 		"outside a window too":              {edits: []edit{scaleTo(2), windowClosed}, want: want{"a": chosen}},
+		"a pending Machine is marked too":   {edits: []edit{scaleTo(2), pending}, want: want{"c": chosen}},
 		"a volume is passed over":           {edits: []edit{scaleTo(2), volumeOn("a")}, want: want{"b": chosen}},
 		"only those wanted report":          {edits: []edit{scaleTo(1), volumeOn("a", "b")}, want: want{"a": blocked, "c": chosen}},
 		"the user's choice is not replaced": {edits: []edit{scaleTo(2), volumeOn("b"), annotate("b", clusterv1.DeleteMachineAnnotation, "")}, want: want{"b": blocked}},
@@ -246,6 +252,12 @@ func TestRolloutWaitsForItsWindowAndErasesNoHostNeedlessly(t *testing.T) {
 			p.Sets[0].Annotations[clusterv1.DesiredReplicasAnnotation] = desired
 		}
 	}
+	allowsOnly := func(machines string) edit {
+		return func(p *pool) { p.Sets[0].Annotations[clusterv1.MaxReplicasAnnotation] = machines }
+	}
+	overTheLimit := func(p *pool) {
+		p.setFalse("a", "Down", clusterv1.MachineNodeReadyCondition, clusterv1.MachineHealthCheckSucceededCondition)
+	}
 	withoutNode := func(created metav1.Time) edit {
 		return func(p *pool) {
 			p.machine("a").Status = clusterv1.MachineStatus{}
@@ -259,6 +271,8 @@ func TestRolloutWaitsForItsWindowAndErasesNoHostNeedlessly(t *testing.T) {
 		"no replacement could be created":       {edits: []edit{rollout, controlPlaneUpgrades}, want: want{"a": controlplanev1.OperationQueuedReason}},
 		"a revert cancels the deletion":         {edits: []edit{rollout, currentAgain("3")}, want: want{"old": "3 replicas"}},
 		"but no scale-down":                     {edits: []edit{rollout, scaleTo(1), currentAgain("2")}, want: want{"old": "2 replicas", "a": chosen}},
+		"a scale-down goes on":                  {edits: []edit{rollout, windowClosed, scaleTo(1), allowsOnly("2")}, want: want{"a": chosen, "b": window}},
+		"an outage is no repair":                {edits: []edit{rollout, onHosts, overTheLimit}, want: want{"a": inPlace}},
 		"a way back does not wait":              {edits: []edit{rollout, windowClosed, reverted}, want: want{"a": chosen}},
 		"nor does a repair":                     {edits: []edit{rollout, windowClosed, dead("b")}, want: want{"b": chosen}},
 		"nor a Machine that never joined":       {edits: []edit{rollout, windowClosed, withoutNode(ago(1))}, want: want{"a": chosen}},
@@ -297,4 +311,16 @@ func TestDeadWorkerIsReplacedWhileItsDataIsKept(t *testing.T) {
 		"a user's deletion is set aside too":  {edits: []edit{notReady("a"), deleted("a"), hookHolds}, want: want{"a": "aside skipped"}},
 		"but not while its node is ready":     {edits: []edit{deleted("a"), hookHolds}, want: want{}},
 	}.run(t)
+}
+
+func TestJoinedMachinesOfAMachineSetWithoutAVersionGetThatOfTheControlPlane(t *testing.T) {
+	g := NewWithT(t)
+	p := newPool()
+	p.ControlPlane.Spec.Version = "v1.36.1"
+	p.machine("b").Status.NodeRef.Name = ""
+	p.machine("c").Spec.Version = "v1.36.1"
+	g.Expect(replacement.Decide(&p.Input).Following).To(Equal(map[string]bool{"a": true}))
+
+	p.Sets[0].Spec.Template.Spec.Version = "v1.35.4"
+	g.Expect(replacement.Decide(&p.Input).Following).To(BeEmpty())
 }

@@ -22,19 +22,18 @@ import (
 )
 
 // requestFor describes why a MachineSet deletes a Machine. A scale-down waits for no window: the user or the autoscaler
-// has asked for it now. A node that is only not ready is no repair, because it may be rebooting.
+// has asked for it now. A node that is down is no repair until a health check asks for one, because it may be rebooting,
+// or part of an outage.
 func (p *planner) requestFor(set *clusterv1.MachineSet, m *clusterv1.Machine) admission.Request {
-	if failsHealthCheck(m) || p.hasNeverJoined(m) {
-		request := admission.Request{Purpose: admission.Repair}
-		if awaitsRemediation(m) && set.DeletionTimestamp.IsZero() {
-			request.Permission = admission.AfterOutage(p.HealthChecks, m, p.Now)
-		}
-
-		return request
+	switch {
+	case awaitsRemediation(m) && set.DeletionTimestamp.IsZero():
+		return admission.Request{Purpose: admission.Repair, Permission: admission.AfterOutage(p.HealthChecks, m, p.Now)}
+	case p.hasNeverJoined(m):
+		return admission.Request{Purpose: admission.Repair}
 	}
 
 	deployment, successor := p.rolloutOf(set)
-	if successor == nil {
+	if successor == nil || p.exceedsSurge(set) {
 		return admission.Request{}
 	}
 
@@ -54,6 +53,13 @@ func (p *planner) requestFor(set *clusterv1.MachineSet, m *clusterv1.Machine) ad
 	}
 
 	return request
+}
+
+// exceedsSurge reports whether a MachineSet's deployment has more Machines than a rollout explains, as after a scale-down.
+func (p *planner) exceedsSurge(set *clusterv1.MachineSet) bool {
+	limit, err := strconv.Atoi(set.Annotations[clusterv1.MaxReplicasAnnotation])
+
+	return err == nil && p.staying[set.Labels[clusterv1.MachineDeploymentNameLabel]] > limit
 }
 
 // awaitsControlPlane reports whether Cluster API's preflight checks keep a MachineSet from creating Machines.

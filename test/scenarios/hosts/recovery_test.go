@@ -102,7 +102,7 @@ func TestManifestsBundleAndSnapshotBringALostClusterBack(t *testing.T) {
 		l.Expect(l.Host(firstWorker).Annotations).NotTo(HaveKey(infrastructurev1.SurvivorAnnotation))
 
 		plan, _ := l.Ichor("plan")
-		l.Expect(plan).To(ContainSubstring("would replace the Machines of MachineDeployment c-workers"), "Git has no ExtensionConfig")
+		l.Expect(plan).NotTo(ContainSubstring("would replace the Machines"), "workers without a version need no ExtensionConfig")
 	})
 
 	l.Step("a patch counts as rolled out once both nodes have it", func() {

@@ -6,8 +6,10 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -35,7 +37,10 @@ func TestWorkersWithoutAVersionFollowTheControlPlane(t *testing.T) {
 	c.Step("the runtime extension removes the version in place", func() {
 		c.Patch(deployment, "workers", func() { deployment.Spec.Template.Spec.Version = "" })
 		c.eventually(func(g Gomega) {
-			g.Expect(c.machine(first)).To(And(HaveField("Spec.Version", ""), HaveField("Annotations", Not(HaveKey(clusterv1.UpdateInProgressAnnotation)))))
+			owner := scenario.Get(c, metav1.GetControllerOf(c.machine(first)).Name, &clusterv1.MachineSet{})
+			g.Expect(owner.Spec.Template.Spec.Version).To(BeEmpty())
+			g.Expect(c.machine(first).Annotations).NotTo(HaveKey(clusterv1.UpdateInProgressAnnotation))
+			g.Expect(conditions.IsTrue(c.machine(first), clusterv1.MachineUpToDateCondition)).To(BeTrue())
 		})
 		c.upToDate()
 		c.Expect(c.changes()).To(BeEmpty())
@@ -57,6 +62,8 @@ func TestWorkersWithoutAVersionFollowTheControlPlane(t *testing.T) {
 		c.Patch(tcp, "cp", func() { tcp.Spec.NodeOperations.Windows = nil })
 		c.Eventually(c.workerKubelets).Should(And(HaveLen(2), HaveEach(nextKubernetes)))
 		c.Settled(1)
+		c.Eventually(func() *clusterv1.MachineDeployment { return scenario.Get(c, "workers", &clusterv1.MachineDeployment{}) }).
+			Should(HaveField("Status.UpToDateReplicas", HaveValue(BeEquivalentTo(2))))
 
 		for name := range before {
 			c.Expect(c.Node(name).Boots()).To(Equal(1), name)

@@ -20,6 +20,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/console"
+	"github.com/maesh-dev/ichor/internal/core/replacement"
 )
 
 // Options configure the uninstall-hooks command.
@@ -120,6 +121,12 @@ func holds(machine *clusterv1.Machine) []string {
 
 	if machine.Annotations[controlplanev1.BlockMoveAnnotation] == controlplanev1.BlockMoveValue {
 		found = append(found, controlplanev1.BlockMoveAnnotation)
+	}
+
+	for _, key := range []string{clusterv1.DeleteMachineAnnotation, clusterv1.MachineSkipRemediationAnnotation} {
+		if machine.Annotations[key] == replacement.Mark {
+			found = append(found, key)
+		}
 	}
 
 	return found

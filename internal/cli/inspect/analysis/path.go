@@ -166,6 +166,6 @@ func (p Paths) earlyRollout(subject *inventory.Subject) string {
 	}
 
 	return fmt.Sprintf("Cluster API does not follow the upgrade path, which reaches Kubernetes %s only in hop %d of %d: without in-place updates, "+
-		"it may delete Machines before it can create their replacements; change this version after the control plane has reached it",
+		"it can create no Machine until then; change this version after the control plane has reached it",
 		wanted, arrival+1, len(path.Hops))
 }

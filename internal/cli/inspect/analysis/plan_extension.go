@@ -54,7 +54,22 @@ func ExtensionWarning(ctx context.Context, c client.Reader, cluster *clusterv1.C
 		return ""
 	}
 
-	return fmt.Sprintf("A Kubernetes upgrade would replace the Machines of MachineDeployment %s, because %s", prose.Names(deployments.UnsortedList()), gap)
+	all := &clusterv1.MachineDeploymentList{}
+	if err := c.List(ctx, all, client.InNamespace(cluster.Namespace)); err != nil {
+		return fmt.Sprintf(unknown, err)
+	}
+
+	for i := range all.Items {
+		if followsControlPlane := all.Items[i].Spec.Template.Spec.Version == ""; followsControlPlane {
+			deployments.Delete(all.Items[i].Name)
+		}
+	}
+
+	if len(deployments) == 0 {
+		return ""
+	}
+
+	return fmt.Sprintf("A Kubernetes upgrade would replace the Machines of MachineDeployment %s, or on hosts would wait, because %s", prose.Names(deployments.UnsortedList()), gap)
 }
 
 // extensionGap returns why Cluster API would call no in-place update hook in a namespace, with the remedy, or "".
