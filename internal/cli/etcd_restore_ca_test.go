@@ -74,15 +74,24 @@ func TestRestoresFromOneBundleGetDifferentEtcdCAs(t *testing.T) {
 	}
 }
 
-func TestRestoreDeletesNoMachineIfTheBundleIsImmutable(t *testing.T) {
-	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
-	r.report(controlplanev1.PlanWaitingForRestoreReason)
-	r.confirm()
+func TestRestoreDeletesNoMachineIfTheBundleCannotKeepANewCA(t *testing.T) {
+	for message, change := range map[string]func(*corev1.Secret){
+		"Secret c-talos, which is immutable": func(secret *corev1.Secret) { secret.Immutable = new(true) },
+		"Secret c-talos, which ExternalSecret vault would remove": func(secret *corev1.Secret) {
+			secret.OwnerReferences = append(secret.OwnerReferences, metav1.OwnerReference{APIVersion: "external-secrets.io/v1", Kind: "ExternalSecret", Name: "vault", Controller: new(true)})
+		},
+	} {
+		t.Run(message, func(t *testing.T) {
+			r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
+			r.report(controlplanev1.PlanWaitingForRestoreReason)
+			r.confirm()
 
-	stored := r.secret("c-talos")
-	stored.Immutable = new(true)
-	r.Expect(r.client.Update(t.Context(), stored)).To(Succeed())
+			stored := r.secret("c-talos")
+			change(stored)
+			r.Expect(r.client.Update(t.Context(), stored)).To(Succeed())
 
-	r.Expect(r.run()).To(MatchError(ContainSubstring("Secret c-talos, which is immutable")))
-	r.Expect(r.machines()).To(HaveLen(1))
+			r.Expect(r.run()).To(MatchError(ContainSubstring(message)))
+			r.Expect(r.machines()).To(HaveLen(1))
+		})
+	}
 }

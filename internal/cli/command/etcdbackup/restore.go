@@ -123,6 +123,7 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	}
 
 	e.report("Restored etcd of Cluster %s. Controllers that kept running on the workers may need a restart, because their caches are newer", e.Cluster.Name)
+	e.report("The cluster has a new etcd CA: back up its secrets bundle again, and reissue any etcd client certificate of your own")
 
 	r.reportFormerMembers()
 

@@ -9,9 +9,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -37,6 +39,11 @@ func (r *restoration) writeEtcdCA(ctx context.Context, options ...client.PatchOp
 
 	if ptr.Deref(stored.Immutable, false) {
 		return fmt.Errorf("a restore stores a new etcd CA in Secret %s, which is immutable: pause the Cluster, and recreate the Secret without that field", stored.Name)
+	}
+
+	if owner := metav1.GetControllerOf(stored); owner != nil && owner.Kind != clusterv1.ClusterKind {
+		return fmt.Errorf("a restore stores a new etcd CA in Secret %s, which %s %s would remove again: stop it from writing the Secret, and remove its owner reference",
+			stored.Name, owner.Kind, owner.Name)
 	}
 
 	bundle, _, err := secrets.FromSecret(stored, clock.RealClock{})
