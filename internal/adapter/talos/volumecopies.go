@@ -55,7 +55,11 @@ func (b blockDevices) identify(status *volumes.Status) {
 
 	status.DiskName = b.nameOf(status.Disk)
 	status.DiskMissing = own < 0 && b.disks[status.Disk] == nil
+	status.Copies = xslices.Map(b.copiesOf(status), b.nameOf)
+}
 
+// copiesOf returns one path of each other disk that has the volume.
+func (b blockDevices) copiesOf(status *volumes.Status) []string {
 	var counted []string
 
 	for _, found := range b.discovered {
@@ -74,7 +78,7 @@ func (b blockDevices) identify(status *volumes.Status) {
 		}
 	}
 
-	status.Copies = xslices.Map(counted, b.nameOf)
+	return counted
 }
 
 // isLocal is false for attached storage: it can be the disk of a virtual machine, whose partitions are not copies.

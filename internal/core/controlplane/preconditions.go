@@ -190,10 +190,8 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 		}
 	}
 
-	replacesHeld := starting == "" && slices.ContainsFunc(p.leaving, p.heldOutsideEtcd)
-
 	switch {
-	case m == nil && (p.pendingReplacement() != nil || replacesHeld) && anotherServes:
+	case m == nil && anotherServes && p.owesReplacement(starting != ""):
 		return nil
 	case unhealthy != "":
 		return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", unhealthy)
@@ -202,6 +200,12 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 	default:
 		return nil
 	}
+}
+
+// owesReplacement reports whether a Machine has been remediated, or has left etcd while storage holds it. For the latter,
+// a Machine that is starting may be the replacement.
+func (p *planner) owesReplacement(anyStarting bool) bool {
+	return p.pendingReplacement() != nil || (!anyStarting && slices.ContainsFunc(p.leaving, p.heldOutsideEtcd))
 }
 
 func anyMachineExists(p *planner, _ *Machine) *Decision {
