@@ -87,6 +87,7 @@ func disksOf(node hosts.Node) []volumes.Disk {
 func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	statuses, err := readAll[*block.VolumeStatus](ctx, s)
 	node.FailedKeySyncs = map[string]int{}
+	filesystems := map[string]string{}
 
 	for _, status := range statuses {
 		id := status.Metadata().ID()
@@ -97,6 +98,7 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 		}
 
 		if volumes.IsData(id) {
+			filesystems[id] = reportable(spec.UUID)
 			node.Volumes = append(node.Volumes, volumes.Status{
 				ID: id, Phase: spec.Phase.String(), Error: prose.Shorten(prose.InLine(spec.ErrorMessage)),
 				Disk: cmp.Or(spec.ParentLocation, spec.Location), Size: spec.Size, Unmounted: strings.HasPrefix(id, constants.UserVolumePrefix),
@@ -109,7 +111,7 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 		return err
 	}
 
-	if err := s.identifyVolumes(ctx, node.Volumes); err != nil {
+	if err := s.identifyVolumes(ctx, node.Volumes, filesystems); err != nil {
 		return err
 	}
 

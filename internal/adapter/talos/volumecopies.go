@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
@@ -14,8 +15,8 @@ import (
 )
 
 // identifyVolumes compares the volumes with the block devices that the node has now. Talos never updates the status of
-// a ready volume. Source: Talos, controllers/block/volume_manager.go.
-func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
+// a ready volume. Source: Talos, controllers/block/volume_manager.go. filesystems holds the UUID in each status, by ID.
+func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses, filesystems map[string]string) error {
 	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
 		return nil
 	}
@@ -24,8 +25,9 @@ func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses
 	discovered, discoveredErr := readAll[*block.DiscoveredVolume](ctx, s)
 
 	devices := blockDevices{
-		disks:      xslices.ToMap(disks, func(disk *block.Disk) (string, *block.DiskSpec) { return disk.TypedSpec().DevPath, disk.TypedSpec() }),
-		discovered: xslices.Map(discovered, (*block.DiscoveredVolume).TypedSpec),
+		disks:       xslices.ToMap(disks, func(disk *block.Disk) (string, *block.DiskSpec) { return disk.TypedSpec().DevPath, disk.TypedSpec() }),
+		discovered:  xslices.Map(discovered, (*block.DiscoveredVolume).TypedSpec),
+		filesystems: filesystems,
 	}
 
 	for i := range statuses {
@@ -39,6 +41,9 @@ func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses
 type blockDevices struct {
 	disks      map[string]*block.DiskSpec
 	discovered []*block.DiscoveredVolumeSpec
+
+	// filesystems are the UUIDs that the volumes had when they became ready. They outlast a disk.
+	filesystems map[string]string
 }
 
 // identify sets a volume's DiskName, DiskMissing and Copies. It also sets the UUID of a whole-disk volume, which Talos
@@ -51,6 +56,10 @@ func (b blockDevices) identify(status *volumes.Status) {
 	own := slices.IndexFunc(b.discovered, func(found *block.DiscoveredVolumeSpec) bool { return found.DevPath == status.Disk })
 	if own >= 0 && status.UUID == "" && b.discovered[own].Name != "gpt" {
 		status.UUID = reportable(b.discovered[own].UUID)
+	}
+
+	if own < 0 && !status.Partition {
+		status.UUID = cmp.Or(status.UUID, b.filesystems[status.ID])
 	}
 
 	status.DiskName = b.nameOf(status.Disk)
@@ -81,11 +90,19 @@ func (b blockDevices) copiesOf(status *volumes.Status) []string {
 	return counted
 }
 
-// isLocal is false for attached storage: it can be the disk of a virtual machine, whose partitions are not copies.
+// isLocal is false for attached storage, and for the devices on top of it: it can be the disk of a virtual machine, whose
+// partitions are not copies. The kubelet puts a loop device on each volume in block mode.
 func (b blockDevices) isLocal(path string) bool {
 	disk := b.disks[path]
+	if disk == nil || strings.HasPrefix(path, "/dev/loop") || volumes.IsAttached(disk.DevPath, disk.Transport, disk.Model) {
+		return false
+	}
 
-	return disk != nil && !volumes.IsAttached(disk.DevPath, disk.Transport, disk.Model)
+	return !slices.ContainsFunc(disk.SecondaryDisks, func(name string) bool {
+		below := b.disks["/dev/"+name]
+
+		return below != nil && volumes.IsAttached(below.DevPath, below.Transport, below.Model)
+	})
 }
 
 func (b blockDevices) nameOf(path string) string {

@@ -43,6 +43,17 @@ type Confirmed struct {
 	RollCall RollCall
 }
 
+// Confirming returns one system with the roll call that confirms s, or unchanged if s has none.
+func (s Systems) Confirming(system System) System {
+	for _, each := range s {
+		if confirmed, ok := each.(Confirmed); ok {
+			return Confirmed{System: system, RollCall: confirmed.RollCall}
+		}
+	}
+
+	return system
+}
+
 // Reboot implements System.
 func (c Confirmed) Reboot(request Request) Verdict { return c.confirm(c.System.Reboot, request) }
 

@@ -31,7 +31,7 @@ func (d Disruption) checkStorage() nodeops.Blocker {
 
 	// A reboot may take a volume's last replica offline for a while, but an erasure loses it, so it has its own check.
 	if len(d.Work.Erases) > 0 {
-		if verdict := d.Longhorn.Erase(d.Request); !verdict.OK() {
+		if verdict := d.Storage.Confirming(d.Longhorn).Erase(d.Request); !verdict.OK() {
 			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
 		}
 	}

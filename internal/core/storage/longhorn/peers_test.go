@@ -10,8 +10,12 @@ import (
 	"github.com/siderolabs/gen/xslices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 // Node a is to be disrupted, and every status is healthy. Each case names the nodes that do not respond, and expects
@@ -56,5 +60,21 @@ func TestVerdictCountsOnlyCopiesWhoseNodesRespond(t *testing.T) {
 
 			check.Equal(t, test.queried, strings.Join(calls, "; "))
 		})
+	}
+}
+
+// The strategy needs no peer for a reboot, but this one also erases the node's replica.
+func TestRebootThatErasesAVolumeNeedsTheOtherCopyToRespond(t *testing.T) {
+	c := given{volumeOn("a b"), strategy(bootstrapv1.StorageStrategyNone)}.build()
+
+	for _, silent := range [][]string{nil, {"b"}} {
+		reboot := safety.Disruption{
+			Facts: nodeopstest.Facts(), Machine: "a", Request: c.request,
+			Work: &nodeops.Work{Kind: nodeops.KindConfig, Impact: nodeops.ImpactReboot, Erases: make(volumes.Known, 1)},
+		}
+		reboot.Longhorn = c.state()
+		reboot.Storage = storage.Systems{storage.Confirmed{System: reboot.Longhorn, RollCall: func([]string) []string { return silent }}}
+
+		check.Equal(t, len(silent) > 0, reboot.Check().Blocks())
 	}
 }
