@@ -56,7 +56,7 @@ func wholeDiskAtBoot(status Status, config []byte, disks []Disk) string {
 	case len(others) == len(matches):
 		return onOwnDisk + " no longer matches that disk. Correct the selector"
 	case len(others) > 0:
-		return fmt.Sprintf("%s also matches %s. Remove that, or narrow the selector to its own disk, by disk.serial or disk.bus_path",
+		return fmt.Sprintf("%s also matches %s. Narrow the selector to its own disk, by disk.serial or disk.bus_path, or remove the other",
 			onOwnDisk, prose.InOrder(xslices.Map(others, func(d Disk) string { return d.Description })))
 	default:
 		return ""
