@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,7 +67,11 @@ func TestUninstallRemovesWhatWouldHoldADeletionOrAMove(t *testing.T) {
 				g.Expect(c.Get(t.Context(), client.ObjectKeyFromObject(object), object)).To(Succeed())
 				g.Expect(object.GetFinalizers()).To(ContainElement(foreign))
 
-				clean := len(object.GetFinalizers()) == 1 && len(object.GetAnnotations()) == 0
+				waitsForMachines := slices.Contains(object.GetFinalizers(), metav1.FinalizerDeleteDependents)
+				replaced := object == client.Object(controlPlane) && !slices.Contains(object.GetFinalizers(), controlplanev1.TalosControlPlaneFinalizer)
+				g.Expect(waitsForMachines).To(Equal(replaced && object.GetDeletionTimestamp() == nil))
+
+				clean := (len(object.GetFinalizers()) == 1 || waitsForMachines) && len(object.GetAnnotations()) == 0
 				g.Expect(clean).To(Equal(test.removed), "%T", object)
 			}
 		})

@@ -137,7 +137,7 @@ func windowClosed(p *pool) {
 
 func onHosts(p *pool) {
 	for i := range p.Sets {
-		p.Sets[i].Spec.Template.Spec.InfrastructureRef.APIGroup = infrastructurev1.GroupVersion.Group
+		p.Sets[i].Spec.Template.Spec.InfrastructureRef.Kind = infrastructurev1.TalosHostMachineTemplateKind
 	}
 }
 

@@ -120,7 +120,7 @@ func erasesHostForInPlaceFields(deployment *clusterv1.MachineDeployment, set, su
 	from := &set.Spec.Template.Spec
 	to := &successor.Spec.Template.Spec
 
-	onHosts := from.InfrastructureRef.APIGroup == infrastructurev1.GroupVersion.Group
+	onHosts := from.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineTemplateKind
 	sameMachine := from.InfrastructureRef == to.InfrastructureRef && from.FailureDomain == to.FailureDomain
 	restarted := set.CreationTimestamp.Before(&deployment.Spec.Rollout.After) && !successor.CreationTimestamp.Before(&deployment.Spec.Rollout.After)
 	surplus := ptr.Deref(successor.Spec.Replicas, 0) >= ptr.Deref(deployment.Spec.Replicas, 1)

@@ -148,8 +148,9 @@ func (s *Server) collectGarbage() {
 
 	s.mu.Unlock()
 
+	// The finalizer of a propagation policy takes effect only once its object is deleted.
 	hasFinalizer := func(uid types.UID, finalizer string) bool {
-		return objects[uid] != nil && controllerutil.ContainsFinalizer(objects[uid], finalizer)
+		return objects[uid] != nil && objects[uid].GetDeletionTimestamp() != nil && controllerutil.ContainsFinalizer(objects[uid], finalizer)
 	}
 	orphans := func(owner metav1.OwnerReference) bool {
 		return hasFinalizer(owner.UID, metav1.FinalizerOrphanDependents)
@@ -175,7 +176,7 @@ func (s *Server) collectGarbage() {
 
 	for uid, object := range objects {
 		for _, finalizer := range propagationFinalizers {
-			if object.GetDeletionTimestamp() != nil && dependents[uid] == 0 && hasFinalizer(uid, finalizer) {
+			if dependents[uid] == 0 && hasFinalizer(uid, finalizer) {
 				s.retryLater(s.edit(object, func(o *unstructured.Unstructured) { controllerutil.RemoveFinalizer(o, finalizer) }))
 			}
 		}

@@ -85,6 +85,11 @@ func (o *Options) removeFinalizer(ctx context.Context, c client.Client, object *
 		patch := client.MergeFromWithOptions(object.DeepCopy(), client.MergeFromWithOptimisticLock{})
 		controllerutil.RemoveFinalizer(object, finalizer)
 
+		// The control plane must still outlast its Machines, because Cluster API cannot delete them without their Cluster.
+		if finalizer == controlplanev1.TalosControlPlaneFinalizer && object.GetDeletionTimestamp() == nil {
+			controllerutil.AddFinalizer(object, metav1.FinalizerDeleteDependents)
+		}
+
 		if err := c.Patch(ctx, object, patch); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("remove the finalizer of %s: %w", name, err)
 		}
