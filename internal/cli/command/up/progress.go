@@ -359,8 +359,9 @@ func awaitsUpdate(m *clusterv1.Machine) bool {
 // deploymentStatus returns a MachineDeployment's line. It counts the Machines itself, because the status lags.
 func (s snapshot) deploymentStatus(d *clusterv1.MachineDeployment) line {
 	machines := s.machinesOf(manifest.Ref{Kind: kindDeployment, Name: d.Name})
+	version := cmp.Or(d.Spec.Template.Spec.Version, s.controlPlane.Spec.Version)
 	current := lists.Count(machines, func(m *clusterv1.Machine) bool {
-		return m.Spec.Version == d.Spec.Template.Spec.Version && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
+		return m.Spec.Version == version && conditions.IsTrue(m, clusterv1.MachineUpToDateCondition)
 	})
 	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
 	statusStale := d.Status.ObservedGeneration != d.Generation

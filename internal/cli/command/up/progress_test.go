@@ -76,22 +76,28 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 		change func(*snapshot)
 		want   string
 	}{
-		"nothing is pending":                 {func(*snapshot) {}, finishes},
-		"no plan is published":               {func(s *snapshot) { s.plan = schedule.Plan{} }, continues},
-		"the control plane has a new spec":   {func(s *snapshot) { s.controlPlane.Generation++ }, continues},
-		"the workers have a new version":     {func(s *snapshot) { s.deployments[0].Spec.Template.Spec.Version = "v1.36.1" }, continues},
-		"a worker is missing":                {func(s *snapshot) { s.deployments[0].Spec.Replicas = new(int32(2)) }, continues},
-		"a node is unhealthy":                {func(s *snapshot) { s.plan.Nodes[worker].Message = "unreachable" }, continues},
-		"a Machine is being deleted":         {func(s *snapshot) { s.machines[worker].DeletionTimestamp = new(metav1.Now()) }, continues},
-		"a lease precedes the plan":          {func(s *snapshot) { s.lease["on-cp"] = disruption.Entry{} }, continues},
-		"a CA rotation is blocked":           {func(s *snapshot) { s.plan.Reason = controlplanev1.CARotationBlockedReason }, isBlocked},
-		"a Machine cannot be remediated":     {func(s *snapshot) { s.controlPlane.Status.Plan.Reason = controlplanev1.MachineCannotBeRemediatedReason }, isBlocked},
-		"a Machine is locked":                {lock, isBlocked},
-		"another node still moves":           {func(s *snapshot) { lock(s); s.lease["on-cp"] = disruption.Entry{} }, continues},
-		"another node waits for Longhorn":    {func(s *snapshot) { lock(s); s.plan.Nodes[cp].Reason = controlplanev1.StorageUnsafeReason }, continues},
-		"a change has failed":                {fail, isBlocked},
-		"a failed node is being undone":      {func(s *snapshot) { fail(s); s.lease["on-worker"] = disruption.Entry{} }, continues},
-		"a change is still to be taken back": {func(s *snapshot) { fail(s); s.plan.TakingBack = true }, continues},
+		"nothing is pending":                          {func(*snapshot) {}, finishes},
+		"no plan is published":                        {func(s *snapshot) { s.plan = schedule.Plan{} }, continues},
+		"the control plane has a new spec":            {func(s *snapshot) { s.controlPlane.Generation++ }, continues},
+		"the workers have a new version":              {func(s *snapshot) { s.deployments[0].Spec.Template.Spec.Version = "v1.36.1" }, continues},
+		"a worker is missing":                         {func(s *snapshot) { s.deployments[0].Spec.Replicas = new(int32(2)) }, continues},
+		"a node is unhealthy":                         {func(s *snapshot) { s.plan.Nodes[worker].Message = "unreachable" }, continues},
+		"a Machine is being deleted":                  {func(s *snapshot) { s.machines[worker].DeletionTimestamp = new(metav1.Now()) }, continues},
+		"a lease precedes the plan":                   {func(s *snapshot) { s.lease["on-cp"] = disruption.Entry{} }, continues},
+		"a CA rotation is blocked":                    {func(s *snapshot) { s.plan.Reason = controlplanev1.CARotationBlockedReason }, isBlocked},
+		"a Machine cannot be remediated":              {func(s *snapshot) { s.controlPlane.Status.Plan.Reason = controlplanev1.MachineCannotBeRemediatedReason }, isBlocked},
+		"a Machine is locked":                         {lock, isBlocked},
+		"another node still moves":                    {func(s *snapshot) { lock(s); s.lease["on-cp"] = disruption.Entry{} }, continues},
+		"another node waits for Longhorn":             {func(s *snapshot) { lock(s); s.plan.Nodes[cp].Reason = controlplanev1.StorageUnsafeReason }, continues},
+		"a change has failed":                         {fail, isBlocked},
+		"a failed node is being undone":               {func(s *snapshot) { fail(s); s.lease["on-worker"] = disruption.Entry{} }, continues},
+		"a change is still to be taken back":          {func(s *snapshot) { fail(s); s.plan.TakingBack = true }, continues},
+		"the workers are to follow the control plane": {func(s *snapshot) { s.controlPlane.Spec.Version = "v1.36.1" }, continues},
+		"the workers have followed the control plane": {func(s *snapshot) {
+			s.controlPlane.Spec.Version = "v1.36.1"
+			s.machines[cp].Spec.Version = "v1.36.1"
+			s.machines[worker].Spec.Version = "v1.36.1"
+		}, finishes},
 		"an operation is stuck": {func(s *snapshot) {
 			s.lease["on-cp"] = disruption.Entry{}
 			s.plan.Nodes[cp].Reason = controlplanev1.OperationStuckReason
