@@ -17,7 +17,7 @@ import (
 // examples and test cases that the release added or changed: a line for each set of files, then the files. The files
 // replace those of earlier releases. They are copies, so that adapting an example to a stricter rule cannot hide that
 // what users have stored now fails.
-var releases = []string{"0cd6985", "be2f60d", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9"}
+var releases = []string{"0cd6985", "be2f60d", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9", "9a1edbb7"}
 
 // Custom resources that were valid in an earlier release must still pass validation, because users have stored them.
 // Each release's archive holds the files that it added or changed, and its comment lists the sets of files to validate

@@ -22,7 +22,7 @@ import (
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
 
-	for _, revision := range []string{"8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9"} {
+	for _, revision := range []string{"8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9", "9a1edbb7"} {
 		t.Run(revision, func(t *testing.T) { resumesTheStateOf(t, revision) })
 	}
 }

@@ -29,7 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-var from = flag.String("from", "0cd6985,be2f60d,8162c0b,8af1c494,fbea7bf1,b5fc598b,f2971f8e,aa23a1e4,8032a5a9", "Comma-separated Git revisions of Ichor to upgrade from")
+var from = flag.String("from", "0cd6985,be2f60d,8162c0b,8af1c494,fbea7bf1,b5fc598b,f2971f8e,aa23a1e4,8032a5a9,9a1edbb7", "Comma-separated Git revisions of Ichor to upgrade from")
 
 const newerTalos = "v1.14.2"
 

@@ -126,6 +126,9 @@ func TestWatchPrintsWhatIchorDoesUnasked(t *testing.T) {
 	s.controlPlane.Spec.Replicas = new(int32(3))
 	s.controlPlane.Status.Plan.Reason = controlplanev1.PlanEtcdAlarmReason
 	s.controlPlane.Status.Plan.Message = "Waiting for etcd"
+	g.Expect(s.memberWait()).To(BeEmpty(), "a new cluster's first waits need no advice")
+
+	s.controlPlane.Status.Initialization.ControlPlaneInitialized = new(true)
 	s.controlPlane.Status.Conditions = []metav1.Condition{{Type: controlplanev1.EtcdClusterHealthyCondition, Message: "Member cp has the alarm NOSPACE"}}
 
 	out := &strings.Builder{}

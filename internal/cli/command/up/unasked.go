@@ -83,8 +83,12 @@ func (s snapshot) etcdAlarm() string {
 	return message
 }
 
-// memberWait returns why the control plane lacks a member, or "".
+// memberWait returns why the control plane lacks a member, or "". The hosts' lines cover a cluster's first member.
 func (s snapshot) memberWait() string {
+	if !ptr.Deref(s.controlPlane.Status.Initialization.ControlPlaneInitialized, false) {
+		return ""
+	}
+
 	members := s.machinesOf(manifest.Ref{Kind: kindControlPlane})
 
 	for _, m := range members {
