@@ -70,7 +70,9 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 
 		e.Annotate(&clusterv1.Machine{}, w[0], clusterv1.DeleteMachineAnnotation, "")
 		e.Patch(md, "md", func() { md.Spec.Replicas = new(int32(3)) })
-		e.evacuation(w[0], "False EvacuationBlocked: 1 volume blocks .*claim default/local .*strict-local")
+		e.condition(&clusterv1.Machine{}, w[0], controlplanev1.MachineDeletionAllowedCondition,
+			"False EvacuationBlocked: 1 volume blocks .*claim default/local .*strict-local")
+		e.Expect(e.machine(w[0])).To(HaveField("DeletionTimestamp", BeNil()))
 		e.untouched(w[0])
 		e.Steady()
 		e.NodesAreReady(5)
