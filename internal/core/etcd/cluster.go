@@ -159,6 +159,9 @@ func (c *Cluster) host(name string) *Host {
 // Quorum is how many of a number of voters must agree.
 func Quorum(voters int) int { return voters/2 + 1 }
 
+// LosesQuorum reports whether the loss of some voters leaves too few for a quorum. Half of them is enough for that.
+func LosesQuorum(voters, lost int) bool { return lost > 0 && voters-lost < Quorum(voters) }
+
 // Voters is how many members have a vote.
 func (c Cluster) Voters() int {
 	return lists.Count(c.Members, func(m MemberState) bool { return !m.Learner })

@@ -154,9 +154,9 @@ type Vitals struct {
 	// node. Its own network may be down, and it could take nothing back anyway.
 	NoResponse bool
 
-	// MajorityUnreachable is true if the endpoint fails, and most control-plane nodes do not respond. It is read only
-	// while a change is watched.
-	MajorityUnreachable bool
+	// Unreachable names the control-plane Machines whose nodes do not respond. It is read only while the endpoint fails,
+	// and a change is watched or an operation runs.
+	Unreachable []string
 
 	// Etcd and APIServers are set only if rolloutwatch.NeedsControlPlane holds.
 	Etcd       etcd.Cluster

@@ -278,3 +278,22 @@ func TestLostQuorumTakesNoChangeBack(t *testing.T) {
 		})
 	}
 }
+
+// Two of three control-plane nodes lose power while an upgraded worker is checked, and stay off past every deadline.
+func TestLostQuorumFailsNoUpgrade(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunTo("w1", nodeops.StepVerify)
+		c.Node("cp2").PowerOff()
+		c.Node("cp3").PowerOff()
+		c.RunFor(2 * bubble.TimeoutSeconds * time.Second)
+
+		state, err := nodeops.StateOf(c.Machine("w1"))
+		c.Expect(err).NotTo(HaveOccurred())
+		c.Expect(state.Failed()).To(BeFalse())
+		c.Expect(state.Record.Message).To(ContainSubstring("lost its quorum"))
+
+		c.Repair()
+		c.Upgraded("w1")
+	})
+}

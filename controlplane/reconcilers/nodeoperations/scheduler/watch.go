@@ -137,7 +137,11 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 	query.Wait()
 
 	vitals.NoResponse = s.RunsOutside && s.nothingResponds(ctx, v, vitals.Endpoint != "")
-	vitals.MajorityUnreachable = vitals.Endpoint != "" && s.Memory.Verdict().Watching && s.majorityUnreachable(ctx, v)
+
+	if vitals.Endpoint != "" && s.mayBlameChange(v) {
+		vitals.Unreachable = s.unreachableControlPlane(ctx, v)
+	}
+
 	s.remembered.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
 
 	return vitals
@@ -215,34 +219,32 @@ func (s watcher) anyNodeResponds(ctx context.Context, v *clusterView) bool {
 	return responded.Load()
 }
 
-// majorityUnreachable queries the control-plane nodes at once. The executors' polls would show an outage only after the
-// endpoint's tolerance has passed.
-func (s watcher) majorityUnreachable(ctx context.Context, v *clusterView) bool {
+// mayBlameChange reports whether a failure could count against a change now: one is watched, or an operation runs.
+func (s watcher) mayBlameChange(v *clusterView) bool {
+	return s.Memory.Verdict().Watching || slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.State.Running() })
+}
+
+// unreachableControlPlane queries the control-plane nodes at once, and names those that do not respond. The executors'
+// polls would show an outage only after the endpoint's tolerance has passed.
+func (s watcher) unreachableControlPlane(ctx context.Context, v *clusterView) []string {
 	ctx, cancel := context.WithTimeout(ctx, s.OperationTiming.Tolerance/2)
 	defer cancel()
 
-	var (
-		unreachable atomic.Int64
-		queries     sync.WaitGroup
-		members     int64
-	)
+	var queries sync.WaitGroup
+
+	names := make([]string, len(v.Machines))
 
 	for i := range v.Machines {
-		m := &v.Machines[i]
-		if !m.ControlPlane || m.Unjoined {
-			continue
+		if m := &v.Machines[i]; m.ControlPlane {
+			queries.Go(func() {
+				if _, err := s.Talos.Probe(ctx, m.Name); err != nil {
+					names[i] = m.Name
+				}
+			})
 		}
-
-		members++
-
-		queries.Go(func() {
-			if _, err := s.Talos.Probe(ctx, m.Name); err != nil {
-				unreachable.Add(1)
-			}
-		})
 	}
 
 	queries.Wait()
 
-	return 2*unreachable.Load() > members
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }

@@ -12,6 +12,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/lists"
 )
 
@@ -36,7 +37,7 @@ func (s snapshot) lostQuorum() string {
 	operating := lists.Count(lost, func(m *clusterv1.Machine) bool { return s.row(m).Step != "" })
 	restoring := metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation)
 
-	if !hasSurvivor || restoring || 2*(len(lost)-operating) <= len(members) {
+	if !hasSurvivor || restoring || !etcd.LosesQuorum(len(members), len(lost)-operating) {
 		return ""
 	}
 

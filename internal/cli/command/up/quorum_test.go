@@ -84,11 +84,18 @@ func TestLostQuorumIsTheFirstAndTheLastThingPrinted(t *testing.T) {
 	g.Expect(out.String() + err.Error()).NotTo(MatchRegexp("kubelet|retry|insist|revert"))
 }
 
+func TestHalfOfTheHostsUnreachableIsALostQuorum(t *testing.T) {
+	NewWithT(t).Expect(withLostMembers(healthy(), "cp2").lostQuorum()).To(ContainSubstring("lost its quorum"))
+}
+
 func TestUnreachableHostsAreNoLostQuorumIfAnotherCauseIsPossible(t *testing.T) {
 	for name, change := range map[string]func(*snapshot){
-		"a minority":    func(s *snapshot) { s.hosts[len(s.hosts)-1].Status = s.hosts[cp].Status },
-		"no survivor":   func(s *snapshot) { s.hosts[cp].Status = s.hosts[len(s.hosts)-1].Status },
-		"a new Machine": func(s *snapshot) { s.machines[len(s.machines)-1].Status.NodeRef.Name = "" },
+		"a minority":  func(s *snapshot) { s.hosts[len(s.hosts)-1].Status = s.hosts[cp].Status },
+		"no survivor": func(s *snapshot) { s.hosts[cp].Status = s.hosts[len(s.hosts)-1].Status },
+		"new Machines": func(s *snapshot) {
+			s.machines[len(s.machines)-1].Status.NodeRef.Name = ""
+			s.machines[len(s.machines)-2].Status.NodeRef.Name = ""
+		},
 		"a restore": func(s *snapshot) {
 			s.controlPlane.Annotations = map[string]string{controlplanev1.EtcdRestoreAnnotation: "sum"}
 		},

@@ -110,18 +110,6 @@ func (w *watcher) observe(before Symptoms) {
 	}
 }
 
-// quorumLost returns Verdict.QuorumLost, given the symptoms of the previous call. A change of the only control-plane
-// node can be what cut that node off, so it is still blamed.
-func (w *watcher) quorumLost(before Symptoms) bool {
-	sole := w.SoleControlPlane()
-	changeMayBeCause := sole != nil && w.watchedAndDesired[sole.State.History.Trial.Rollout]
-
-	nodesLost := w.Vitals.MajorityUnreachable && !w.Vitals.NoResponse && !changeMayBeCause
-	notBackYet := w.EndpointFails && before[SymptomKey{Name: symptomEndpoint}].QuorumLost
-
-	return w.Restoring || nodesLost || notBackYet
-}
-
 // rebooting reports whether the Machine's operation has taken its node down, or waits for it to return.
 func rebooting(m *nodeops.Machine) bool {
 	down := []nodeops.Step{nodeops.StepReboot, nodeops.StepRebootAgain, nodeops.StepVerify, nodeops.StepRollback, nodeops.StepRevert, nodeops.StepRecover}

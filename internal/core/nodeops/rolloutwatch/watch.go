@@ -48,8 +48,8 @@ type Verdict struct {
 	// Offline is true if none of several control-plane nodes responds, nor anything else. No one change explains that.
 	Offline bool
 
-	// QuorumLost is true from when most control-plane nodes are unreachable until the endpoint serves again, and during
-	// a restore. That explains every failure, so none counts against a change.
+	// QuorumLost is true from when at least half of the control-plane nodes are unreachable until the endpoint serves
+	// again, and during a restore. That explains every failure, so none counts against a change.
 	QuorumLost bool
 
 	// FailedRollouts holds the rollouts that are to be taken back.
@@ -274,7 +274,7 @@ func (w *watcher) evaluate() {
 
 // evaluateSymptoms blames each symptom that followed a change on one of the watched Machines, or suspects it.
 func (w *watcher) evaluateSymptoms(watched []*nodeops.Machine) {
-	if w.Vitals.MajorityUnreachable { // no worker's change can cause that
+	if len(w.membersThatCostQuorum()) > 0 { // no worker's change can cause that
 		watched = xslices.Filter(watched, func(m *nodeops.Machine) bool { return m.ControlPlane })
 	}
 

@@ -156,7 +156,10 @@ func TestManifestChangeIsBlamedOnlyForAWorkerThatWasHealthyBefore(t *testing.T) 
 // Every node has a watched change, and the endpoint and the worker fail. Each case lists the states that the control
 // plane goes through, each for a minute.
 func TestLostQuorumIsBlamedOnNoChange(t *testing.T) {
-	type state struct{ unreachable, restoring, serves bool }
+	type state struct {
+		unreachable       int
+		restoring, serves bool
+	}
 
 	for name, test := range map[string]struct {
 		controlPlanes int
@@ -164,11 +167,14 @@ func TestLostQuorumIsBlamedOnNoChange(t *testing.T) {
 		blamed        string
 	}{
 		"the control plane responds":        {controlPlanes: 3, states: []state{{}}, blamed: "w1"},
-		"most of it is unreachable":         {controlPlanes: 3, states: []state{{unreachable: true}}},
-		"its nodes are back before the API": {controlPlanes: 3, states: []state{{unreachable: true}, {}}},
-		"the API is back before the worker": {controlPlanes: 3, states: []state{{unreachable: true}, {serves: true}}},
+		"most of it is unreachable":         {controlPlanes: 3, states: []state{{unreachable: 2}}},
+		"its nodes are back before the API": {controlPlanes: 3, states: []state{{unreachable: 2}, {}}},
+		"the API is back before the worker": {controlPlanes: 3, states: []state{{unreachable: 2}, {serves: true}}},
 		"the manager starts in a restore":   {controlPlanes: 1, states: []state{{restoring: true}, {}}},
-		"the only node is cut off":          {controlPlanes: 1, states: []state{{unreachable: true}}, blamed: "cp1"},
+		"the only node is cut off":          {controlPlanes: 1, states: []state{{unreachable: 1}}, blamed: "cp1"},
+		"a minority is unreachable":         {controlPlanes: 3, states: []state{{unreachable: 1}}, blamed: "w1"},
+		"two of four are unreachable":       {controlPlanes: 4, states: []state{{unreachable: 2}}},
+		"one of two is cut off":             {controlPlanes: 2, states: []state{{unreachable: 1}}, blamed: "cp1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "its Node is not ready"}}}
@@ -185,7 +191,7 @@ func TestLostQuorumIsBlamedOnNoChange(t *testing.T) {
 
 			for _, each := range test.states {
 				c.Restoring = each.restoring
-				c.Vitals = nodeops.Vitals{MajorityUnreachable: each.unreachable}
+				c.Vitals = nodeops.Vitals{Unreachable: []string{"cp1", "cp2"}[:each.unreachable]}
 
 				if !each.serves {
 					c.Vitals.Endpoint = "timeout"
@@ -197,6 +203,24 @@ func TestLostQuorumIsBlamedOnNoChange(t *testing.T) {
 
 				NewWithT(t).Expect(verdict.BlamedMachine).To(Equal(test.blamed))
 			}
+		})
+	}
+}
+
+// One of two members is unreachable, and no change is watched.
+func TestLossOfOneMemberIsALostQuorumUnlessItsOwnOperationRuns(t *testing.T) {
+	for operating, lost := range map[string]bool{"w1": true, "cp1": true, "cp2": false} {
+		t.Run(operating, func(t *testing.T) {
+			c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Vitals: nodeops.Vitals{Endpoint: "timeout", Unreachable: []string{"cp2"}}}
+			c.Machines = []nodeops.Machine{{Name: "cp1", ControlPlane: true}, {Name: "cp2", ControlPlane: true}, {Name: "w1"}}
+
+			for i := range c.Machines {
+				if m := &c.Machines[i]; m.Name == operating {
+					m.State.Record = nodeops.Record{ID: "id", Step: nodeops.StepVerify, Work: nodeops.Work{Kind: nodeops.KindUpgrade}}
+				}
+			}
+
+			NewWithT(t).Expect(rolloutwatch.Watch(c, nil).QuorumLost).To(Equal(lost))
 		})
 	}
 }

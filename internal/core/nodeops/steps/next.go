@@ -130,25 +130,6 @@ func runStep(o *Operation, rules Rules) Decision {
 	return restoreDefaultFirst(o, rebootIfRequested(o, enforceDeadline(o, rules.run(o))))
 }
 
-// checksNeedQuorum reports whether the step would blame a config change for the loss of etcd's quorum.
-func checksNeedQuorum(o *Operation) bool {
-	record := &o.State.Record
-	checking := slices.Contains([]nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepCanaryAfter, nodeops.StepWorkloads}, record.Step)
-
-	return o.Verdict.QuorumLost && checking && record.Work.Kind == nodeops.KindConfig && !record.Work.GoesBack() && !record.Stuck
-}
-
-// waitForQuorum suspends the checks, and keeps their deadline away. That of try mode is Talos' own.
-func waitForQuorum(o *Operation) Decision {
-	forgetChecks(&o.State.Record)
-
-	if o.State.Record.Step != nodeops.StepTry && o.elapsed() >= o.Timing.Tolerance {
-		o.State.Record.Since = o.Now
-	}
-
-	return o.wait("etcd has lost its quorum, so the change is checked once the Kubernetes API is back")
-}
-
 // managerIsOffline reports whether the manager's own network explains why the node is unreachable.
 func managerIsOffline(o *Operation) bool {
 	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
@@ -210,7 +191,7 @@ func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 		return false
 	}
 
-	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
+	return record.Healthy.Since.Sub(cmp.Or(record.Progress.Time, record.Since)) <= RulesOf(record.Step).Deadline.of(o)
 }
 
 // isCanceled reports whether the running work is no longer wanted or allowed.

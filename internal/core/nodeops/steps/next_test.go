@@ -282,13 +282,3 @@ func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsNeverTakenBack(t *testing.T)
 		})
 	}
 }
-
-func TestChecksOfAConfigChangeWaitForALostQuorum(t *testing.T) {
-	quorumLost := func(o *steps.Operation) { o.Verdict.QuorumLost = true }
-
-	for _, step := range []nodeops.Step{nodeops.StepTry, nodeops.StepVerify} {
-		overdue := all(unreachable, pastDeadline, quorumLost)
-
-		transitions{"it keeps waiting in " + string(step): {from: step, given: overdue, to: step}}.check(t, changeAt)
-	}
-}
