@@ -46,25 +46,54 @@ type blockDevices struct {
 	filesystems map[string]string
 }
 
-// identify sets a volume's DiskName, DiskMissing and Copies. It also sets the UUID of a whole-disk volume, which Talos
-// omits from the status during the boot that formats it. Source: Talos, controllers/block/internal/volumes/locate.go.
+// identify sets a volume's DiskName, DiskMissing, PathReused and Copies. It also sets the UUID of a whole-disk volume,
+// which Talos omits from the status during the boot that formats it.
+// Source: Talos, controllers/block/internal/volumes/locate.go.
 func (b blockDevices) identify(status *volumes.Status) {
 	if status.Disk == "" {
 		return
 	}
 
 	own := slices.IndexFunc(b.discovered, func(found *block.DiscoveredVolumeSpec) bool { return found.DevPath == status.Disk })
-	if own >= 0 && status.UUID == "" && b.discovered[own].Name != "gpt" {
-		status.UUID = reportable(b.discovered[own].UUID)
-	}
-
-	if own < 0 && !status.Partition {
-		status.UUID = cmp.Or(status.UUID, b.filesystems[status.ID])
-	}
 
 	status.DiskName = b.nameOf(status.Disk)
-	status.DiskMissing = own < 0 && b.disks[status.Disk] == nil
+	status.PathReused = own >= 0 && b.lacksVolume(b.discovered[own], status)
+	status.DiskMissing = status.PathReused || (own < 0 && b.disks[status.Disk] == nil)
+
+	switch {
+	case status.Partition:
+	case own < 0, status.PathReused:
+		status.UUID = cmp.Or(status.UUID, b.filesystems[status.ID])
+	case b.discovered[own].Name != "gpt":
+		status.UUID = cmp.Or(status.UUID, reportable(b.discovered[own].UUID))
+	}
+
+	if status.PathReused {
+		status.DiskName = "the disk that had the path " + reportable(status.Disk)
+	}
+
 	status.Copies = xslices.Map(b.copiesOf(status), b.nameOf)
+}
+
+// lacksVolume reports whether the disk that has a ready volume's path now does not hold that volume.
+func (b blockDevices) lacksVolume(disk *block.DiscoveredVolumeSpec, status *volumes.Status) bool {
+	if status.Phase != volumes.PhaseReady {
+		return false
+	}
+
+	if status.Partition {
+		return status.UUID != "" && !slices.ContainsFunc(b.discovered, func(found *block.DiscoveredVolumeSpec) bool {
+			mayBeVolume := found.PartitionUUID == status.UUID || found.PartitionUUID == "" // Talos may not have read the table
+
+			return found.ParentDevPath == disk.DevPath && mayBeVolume
+		})
+	}
+
+	if filesystem := b.filesystems[status.ID]; filesystem != "" {
+		return reportable(disk.UUID) != filesystem
+	}
+
+	return disk.Name == "" || disk.Name == "gpt" // Talos has formatted the volume in this boot
 }
 
 // copiesOf returns one path of each other disk that has the volume.

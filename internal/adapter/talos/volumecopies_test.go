@@ -61,3 +61,57 @@ func TestSecondDiskWithAVolumesUUIDIsACopyUnlessItIsTheSameDevice(t *testing.T) 
 		}
 	}
 }
+
+// A volume became ready on /dev/sda. Each case lists what Talos finds now, when the disk S2 has that path.
+func TestDiskIsMissingIfAnotherHasTakenItsPath(t *testing.T) {
+	type found = []*block.DiscoveredVolumeSpec
+
+	blank := &block.DiscoveredVolumeSpec{DevPath: "/dev/sda"}
+	table := &block.DiscoveredVolumeSpec{DevPath: "/dev/sda", Name: "gpt", UUID: "table"}
+	filesystem := func(path, uuid string) *block.DiscoveredVolumeSpec {
+		return &block.DiscoveredVolumeSpec{DevPath: path, Name: "xfs", UUID: uuid}
+	}
+	partition := func(disk, uuid string) *block.DiscoveredVolumeSpec {
+		return &block.DiscoveredVolumeSpec{DevPath: disk + "1", ParentDevPath: disk, PartitionLabel: "u-data", PartitionUUID: uuid}
+	}
+
+	for name, test := range map[string]struct {
+		partition, formattedInThisBoot bool
+		found                          found
+		present                        bool
+		copies                         []string
+	}{
+		"partition, present":           {partition: true, found: found{table, partition("/dev/sda", "id")}, present: true},
+		"partition, blank disk":        {partition: true, found: found{blank}},
+		"partition, same label":        {partition: true, found: found{table, partition("/dev/sda", "other")}, copies: []string{"disk S2"}},
+		"partition, back elsewhere":    {partition: true, found: found{blank, partition("/dev/sdb", "id")}, copies: []string{"disk S1"}},
+		"whole disk, present":          {found: found{filesystem("/dev/sda", "id")}, present: true},
+		"whole disk, blank disk":       {found: found{blank}},
+		"whole disk, other data":       {found: found{filesystem("/dev/sda", "other")}},
+		"whole disk, back elsewhere":   {found: found{blank, filesystem("/dev/sdb", "id")}, copies: []string{"disk S1"}},
+		"new whole disk, present":      {formattedInThisBoot: true, found: found{filesystem("/dev/sda", "id")}, present: true},
+		"new whole disk, blank disk":   {formattedInThisBoot: true, found: found{blank}},
+		"new whole disk, with a table": {formattedInThisBoot: true, found: found{table}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			devices := blockDevices{discovered: test.found, disks: map[string]*block.DiskSpec{
+				"/dev/sda": {DevPath: "/dev/sda", Serial: "S2"}, "/dev/sdb": {DevPath: "/dev/sdb", Serial: "S1"},
+			}}
+
+			if !test.formattedInThisBoot {
+				devices.filesystems = map[string]string{"u-data": "id"}
+			}
+
+			status := volumes.Status{ID: "u-data", Phase: volumes.PhaseReady, Disk: "/dev/sda", Partition: test.partition}
+			if test.partition {
+				status.UUID = "id"
+			}
+
+			devices.identify(&status)
+			g.Expect(status.DiskMissing).To(Equal(!test.present))
+			g.Expect(status.DiskName == "disk S2").To(Equal(test.present))
+			g.Expect(status.Copies).To(ConsistOf(test.copies))
+		})
+	}
+}

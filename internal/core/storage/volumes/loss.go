@@ -40,7 +40,7 @@ func (k Known) Loss(statuses Statuses, machine string) Loss {
 func (known Identity) lossOf(status Status, machine string) (problem string, certain bool) {
 	switch {
 	case status.DiskMissing:
-		return known.missingDisk(status, machine), true
+		return known.missingDisk(status, machine), !status.PathReused
 	case len(status.Copies) > 0:
 		return known.duplicated(status, machine), true
 	case known.ID == "":

@@ -42,3 +42,13 @@ func TestRemedyForALostVolumeFitsItsCause(t *testing.T) {
 		})
 	}
 }
+
+// Talos' probe of a disk can lag behind a volume that it has just created, which must not fail an operation at once.
+func TestLossIsUncertainWhileADiskHasTheVolumesPath(t *testing.T) {
+	g := NewWithT(t)
+	statuses := volumes.Statuses{{ID: "u-data", Phase: volumes.PhaseReady, UUID: "1", DiskMissing: true}}
+	g.Expect(volumes.Known{}.Loss(statuses, "w1").Certain).To(BeTrue())
+
+	statuses[0].PathReused = true
+	g.Expect(volumes.Known{}.Loss(statuses, "w1").Certain).To(BeFalse())
+}

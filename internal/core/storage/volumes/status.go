@@ -49,6 +49,10 @@ type Status struct {
 	// DiskMissing is true if the node no longer lists the volume's disk. Talos keeps such a volume ready.
 	DiskMissing bool `json:"diskMissing,omitempty"`
 
+	// PathReused is true if DiskMissing is, although a disk has that path: it does not hold the volume. A volume that has
+	// just been created looks the same until Talos has probed its disk again.
+	PathReused bool `json:"-"`
+
 	// Disk is the path of the volume's disk. It is empty for a directory, and until Talos has found or created the volume.
 	Disk string `json:"-"`
 	Size uint64 `json:"-"`
