@@ -122,14 +122,12 @@ func Assess(subject Subject) nodeops.Assessment {
 	reboot := a.reboot()
 	a.Problem = cmp.Or(upgradeProblem, configProblem)
 
-	// A node that has lost a volume would fail the checks after an upgrade, so it gets none. A requested reboot still
-	// runs, because it may bring the volume back.
-	loss := a.KnownVolumes.Loss(a.Node.Volumes, a.Input.Machine.Name)
-	if loss.Problem != "" {
-		upgrade = nodeops.Work{}
+	lost := a.lostVolumes()
+	if lost.Blocks() {
+		a.Work = a.workDespiteLoss(config, reboot)
+	} else {
+		a.Work = a.nextWork(config, upgrade, reboot)
 	}
-
-	a.Work = a.nextWork(config, upgrade, reboot)
 
 	if a.mustTakeBack() {
 		a.takeBack()
@@ -137,7 +135,7 @@ func Assess(subject Subject) nodeops.Assessment {
 
 	a.placeVolumes()
 	a.warnOfUnsafeVolumes()
-	a.Problem = cmp.Or(a.lostVolumes(loss), a.endangeredVolumes(), a.Problem, a.unreadyVolumes())
+	a.Problem = cmp.Or(lost, a.endangeredVolumes(), a.Problem, a.unreadyVolumes())
 
 	if a.Work.Kind != nodeops.KindConfig {
 		a.Config = nil

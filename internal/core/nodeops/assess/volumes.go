@@ -92,19 +92,32 @@ func (a *assessor) volumeRemarks() []string {
 	return remarks
 }
 
-// lostVolumes reports that the node has lost a volume that it had before. It also clears a.Work if that is a config
-// change with a reboot, unless the change may bring the volume back.
-func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
+// lostVolumes reports that the node has lost a volume that it had before.
+func (a *assessor) lostVolumes() nodeops.Blocker {
+	loss := a.KnownVolumes.Loss(a.Node.Volumes, a.Input.Machine.Name)
 	if loss.Problem == "" {
 		return nodeops.Blocker{}
 	}
 
-	mayRepair := len(a.Work.Volumes) > 0 || a.Work.GoesBack()
-	if a.Work.Kind == nodeops.KindConfig && a.Work.Reboots() && !mayRepair {
-		a.Work = nodeops.Work{}
+	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s", loss.Problem)
+}
+
+// workDespiteLoss is nextWork for a node that has lost a volume, and would fail the checks after a reboot. It reboots
+// only for what may bring the volume back: a request, a change of volumes, or a revert. An installed upgrade waits too.
+func (a *assessor) workDespiteLoss(config, reboot nodeops.Work) nodeops.Work {
+	mayRepair := len(config.Volumes) > 0 || config.GoesBack()
+	if config.Reboots() && !mayRepair {
+		config = nodeops.Work{}
 	}
 
-	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s", loss.Problem)
+	work := a.nextWork(config, nodeops.Work{}, reboot)
+
+	rebootWanted := reboot.Pending() || config.Reboots()
+	if work.Reboots() && !rebootWanted {
+		return nodeops.Work{}
+	}
+
+	return work
 }
 
 // endangeredVolumes reports that the next boot may not find a volume where it is now. It also clears a.Work if that

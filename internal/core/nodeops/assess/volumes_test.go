@@ -158,3 +158,39 @@ func TestWholeDiskVolumeWithSeveralMatchesNeedsConsentForTheFirst(t *testing.T) 
 
 	g.Expect(assess.Assess(*s).Problem.Message).To(And(ContainSubstring("Talos before 1.12.5 takes, and OVERWRITES"), HaveSuffix(`="S1"`)))
 }
+
+// The disk of a volume has vanished. The printed remedy is a requested reboot, so nothing may hold that up.
+func TestNodeThatHasLostAVolumeRebootsOnlyOnRequest(t *testing.T) {
+	installed := func(s *assess.Subject) {
+		raiseTalos(s)
+		s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Node.BootID, Work: assess.Assess(*s).Work}
+	}
+	configWithReboot := patch("{kind: Config, config: {machine: {env: {GREETING: hello}}}}")
+
+	for name, test := range map[string]struct {
+		change    func(*assess.Subject)
+		onRequest nodeops.Kind
+	}{
+		"an upgrade":             {raiseTalos, nodeops.KindReboot},
+		"an installed upgrade":   {installed, nodeops.KindUpgrade},
+		"a config with a reboot": {configWithReboot, nodeops.KindReboot},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := upToDate(bundle)
+			test.change(s)
+
+			before := assess.Assess(*s)
+			g.Expect(before.Work.Reboots()).To(BeTrue())
+
+			s.Node.Volumes = volumes.Statuses{{ID: "u-data", Phase: volumes.PhaseReady, UUID: "1", DiskMissing: true}}
+
+			got := assess.Assess(*s)
+			g.Expect(got.Work).To(BeZero())
+			g.Expect(got.Problem.Reason).To(Equal(controlplanev1.VolumeLostReason))
+
+			s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "1"}
+			g.Expect(assess.Assess(*s).Work.Kind).To(Equal(test.onRequest))
+		})
+	}
+}
