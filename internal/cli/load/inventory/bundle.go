@@ -61,7 +61,8 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 		return nil, err
 	}
 
-	if cached != nil && cached.rotatedFrom(found) {
+	// The nodes have the etcd CA of the last restore, whichever side has a copy from before it.
+	if cached != nil && (cached.rotatedFrom(found) || cached.restoredFrom(found) || found.restoredFrom(cached)) {
 		found = cached
 	}
 
@@ -74,6 +75,17 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 // rotatedFrom reports whether b is the result of a CA rotation of other.
 func (b *bundle) rotatedFrom(other *bundle) bool {
 	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
+}
+
+// restoredFrom reports whether b is other with the etcd CA of a later restore. Neither may be a throwaway.
+func (b *bundle) restoredFrom(other *bundle) bool {
+	if b.content.Certs == nil || other.content.Certs == nil {
+		return false
+	}
+
+	later := secrets.SupersedesEtcdCA(b.content, b.content.Certs.Etcd, other.content.Certs.Etcd)
+
+	return later && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
 }
 
 // read loads the managed bundle Secret, else the user's, and fails if they disagree. Without either, it sets throwaway.
