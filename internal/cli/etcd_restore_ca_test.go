@@ -41,7 +41,7 @@ func TestRestoreRenewsTheEtcdCAWhileNoMachineExists(t *testing.T) {
 	old := &r.machines()[0]
 	old.Finalizers = []string{"test/held"}
 	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
-	r.report(controlplanev1.PlanWaitingForRestoreReason)
+	r.report(controlplanev1.PlanHeldForRestoreReason)
 	r.confirm()
 	r.Expect(r.run()).To(MatchError(ContainSubstring("not deleted yet")))
 	r.Expect(r.etcdCA()).To(Equal(original))
@@ -83,7 +83,7 @@ func TestRestoreDeletesNoMachineIfTheBundleCannotKeepANewCA(t *testing.T) {
 	} {
 		t.Run(message, func(t *testing.T) {
 			r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
-			r.report(controlplanev1.PlanWaitingForRestoreReason)
+			r.report(controlplanev1.PlanHeldForRestoreReason)
 			r.confirm()
 
 			stored := r.secret("c-talos")

@@ -153,13 +153,16 @@ func TestEtcdRestoreChangesNothingIfAPreconditionFails(t *testing.T) {
 				ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "kube-root-ca.crt"}, Data: map[string]string{"ca.crt": string(r.ca)},
 			})).To(Succeed())
 		}, "is Cluster c itself"},
+		"the manager does not know of the new etcd CA": {func(r *restoreTest) {
+			r.report(controlplanev1.PlanWaitingForRestoreReason)
+		}, "upgrade Ichor's managers"},
 		"the manager does not report the hold": {func(r *restoreTest) {
 			r.report(controlplanev1.PlanWaitingForTemplateReason)
 		}, "no Machine was deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRestoreTest(t, bundle)
-			r.report(controlplanev1.PlanWaitingForRestoreReason)
+			r.report(controlplanev1.PlanHeldForRestoreReason)
 			r.confirm()
 			test.change(r)
 
@@ -200,7 +203,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	old.Finalizers = []string{clusterv1.MachineFinalizer}
 	old.Annotations = map[string]string{controlplanev1.PreTerminateHookAnnotation: "", controlplanev1.StoragePreDrainHookAnnotation: "", foreignHook: ""}
 	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
-	r.report(controlplanev1.PlanWaitingForRestoreReason)
+	r.report(controlplanev1.PlanHeldForRestoreReason)
 	r.confirm()
 
 	for range 2 {
@@ -236,7 +239,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 // where the restore has to wait.
 func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
-	r.report(controlplanev1.PlanWaitingForRestoreReason)
+	r.report(controlplanev1.PlanHeldForRestoreReason)
 	r.confirm()
 
 	old := &r.machines()[0]
@@ -351,7 +354,7 @@ func TestRollbackOnHostsActivatesNothingAndLastsUntilTheOldNodesAreDeleted(t *te
 	old := &r.machines()[0]
 	old.Status.NodeRef.Name = "old"
 	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
-	r.report(controlplanev1.PlanWaitingForRestoreReason)
+	r.report(controlplanev1.PlanHeldForRestoreReason)
 	r.confirm()
 	r.Expect(r.run()).To(MatchError(ContainSubstring("run the command again")))
 	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))

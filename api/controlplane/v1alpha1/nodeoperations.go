@@ -192,6 +192,9 @@ const (
 	EtcdRestoreAnnotation = "controlplane.ichor.maesh.dev/etcd-restore"
 )
 
+// PlanHeldForRestoreReason means that the etcd restore command may delete the Machines, and replace the etcd CA.
+const PlanHeldForRestoreReason = "HeldForRestore"
+
 // PlanWaitingForRestoreReason means that a Machine is ready to receive the snapshot from the etcd restore command.
 const PlanWaitingForRestoreReason = "WaitingForRestore"
 

@@ -23,7 +23,7 @@ func RestoreHold(checksum string) string { return holdPrefix + checksum }
 func IsRestoreHold(value string) bool { return strings.HasPrefix(value, holdPrefix) }
 
 // restoreHold blocks all actions while etcd restore deletes the Machines, so the annotation alone destroys nothing. The
-// command starts only on the reason WaitingForRestore, which is given only if a new first Machine can be created.
+// command starts only on the reason HeldForRestore, which is given only if a new first Machine can be created.
 func restoreHold(p *planner) *Decision {
 	if !p.ControlPlane.HeldForRestore {
 		return nil
@@ -33,7 +33,7 @@ func restoreHold(p *planner) *Decision {
 		return d
 	}
 
-	return wait(controlplanev1.PlanWaitingForRestoreReason,
+	return wait(controlplanev1.PlanHeldForRestoreReason,
 		"Waiting for clusterctl ichor etcd restore to delete the control-plane Machines. If it was interrupted, run it again. "+
 			"To cancel the restore, remove annotation %s from TalosControlPlane %s",
 		controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
@@ -93,7 +93,7 @@ func membersThatCostQuorum(p *planner) (lost []string) {
 		members++
 	}
 
-	if survivors == 0 || members-len(lost) >= etcd.Quorum(members) {
+	if survivors == 0 || !etcd.LosesQuorum(members, len(lost)) {
 		return nil
 	}
 

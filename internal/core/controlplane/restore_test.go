@@ -15,7 +15,7 @@ import (
 func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	t.Parallel()
 
-	waitsForRestore := wait(controlplanev1.PlanWaitingForRestoreReason)
+	waitsForRestore := wait(controlplanev1.PlanHeldForRestoreReason)
 	restoring := func(s *controlplane.Snapshot) {
 		s.ControlPlane.Restoring = true
 		s.ControlPlane.HeldForRestore = true

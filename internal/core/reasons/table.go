@@ -91,6 +91,7 @@ var table = map[string]Row{
 	controlplanev1.PlanWaitingForAPIServerReason:      {Class: Wait, AdvisesDeletion: true},
 	controlplanev1.PlanBootstrapMachineGoneReason:     {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.PlanControlPlaneLostReason:         {Class: NeedsUser, AdvisesEdit: true},
+	controlplanev1.PlanHeldForRestoreReason:           {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.PlanWaitingForRestoreReason:        {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.PlanAdoptionIncompleteReason:       {Class: Wait},
 	controlplanev1.PlanServedElsewhereReason:          {Class: NeedsUser, AdvisesEdit: true},

@@ -70,7 +70,7 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 			g.Expect(etcd(cli.ExitFindings, "restore", confirmation, "--timeout=15s")).To(ContainSubstring("not deleted yet"))
 			g.Expect(names(s.ControlPlaneMachines())).To(Equal(old[:1]))
 		}).Should(Succeed())
-		s.Plans(controlplanev1.PlanWaitingForRestoreReason, "run it again")
+		s.Plans(controlplanev1.PlanHeldForRestoreReason, "run it again")
 	})
 
 	s.Step("the same command line finishes the restore", func() {

@@ -74,27 +74,47 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 		return err
 	}
 
-	waiting, cancel := context.WithTimeout(ctx, holdTimeout)
-	defer cancel()
-
-	if err := r.poll(waiting, r.controllerWaitsForRestore); err == nil || errors.Is(err, errRestoreChanged) {
+	err := r.awaitHold(ctx, previous)
+	if err == nil || errors.Is(err, errRestoreChanged) {
 		return err
 	}
 
 	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), holdTimeout)
 	defer cancel()
 
-	return errors.Join(
-		fmt.Errorf("no Machine was deleted, because the control-plane manager did not report that it can replace them; "+
-			"check that it runs and is up to date. TalosControlPlane %s reports: %s", r.etcd.ControlPlane.Name, r.etcd.ControlPlane.Status.Plan.Message),
-		r.setProgress(undoing, previous))
+	return errors.Join(err, r.setProgress(undoing, previous))
 }
 
-// controllerWaitsForRestore reports whether the controller's plan shows that it has seen RestoreHold and is ready.
-func (r *restoration) controllerWaitsForRestore(ctx context.Context) (bool, error) {
-	err := r.refresh(ctx, controlplane.RestoreHold(r.checksum))
+// awaitHold waits until the controller's plan shows that it has seen RestoreHold and is ready. previous is the progress
+// before the hold.
+func (r *restoration) awaitHold(ctx context.Context, previous string) error {
+	ctx, cancel := context.WithTimeout(ctx, holdTimeout)
+	defer cancel()
 
-	return r.etcd.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
+	reason := func() string { return r.etcd.ControlPlane.Status.Plan.Reason }
+	held := func() bool { return reason() == controlplanev1.PlanHeldForRestoreReason }
+
+	// A manager that would reject the new etcd CA responds with this reason. An interrupted restore can leave it too.
+	outdated := func() bool { return reason() == controlplanev1.PlanWaitingForRestoreReason && previous == "" }
+
+	err := r.poll(ctx, func(ctx context.Context) (bool, error) {
+		err := r.refresh(ctx, controlplane.RestoreHold(r.checksum))
+
+		return held() || outdated(), err
+	})
+
+	switch {
+	case errors.Is(err, errRestoreChanged):
+		return err
+	case err != nil:
+		return fmt.Errorf("no Machine was deleted, because the control-plane manager did not report that it can replace them; "+
+			"check that it runs and is up to date. TalosControlPlane %s reports: %s", r.etcd.ControlPlane.Name, r.etcd.ControlPlane.Status.Plan.Message)
+	case outdated():
+		return errors.New("no Machine was deleted, because the control-plane manager is too old for a restore that replaces the etcd CA; " +
+			"upgrade Ichor's managers to the version of this CLI, and run the command again")
+	default:
+		return nil
+	}
 }
 
 // deleteMachines deletes the old control-plane Machines, and is done once none is left. The controller creates no
