@@ -39,28 +39,48 @@ func TestStorageNodeDoesNotRebootJustAfterItsPeerHasLostPower(t *testing.T) {
 	})
 }
 
-// The only other replica's node loses power at some step of w1's reboot, which then goes on 0 to 60 seconds later. The
-// drain precedes the last check, so no reboot may be sent.
+// The only other replica's node stops responding at some step of w1's reboot, which then goes on 0 to 60 seconds later.
+// The drain precedes the last check, so no reboot may be sent.
 func TestNoRebootIsSentAfterAPeerHasStoppedResponding(t *testing.T) {
-	bubble.TwoWorkers.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
-		c.InstallLonghorn("cp1", []string{"w1", "w2"})
+	for name, test := range map[string]struct {
+		start func(*bubble.Cluster)
+		steps []nodeops.Step
+		stop  func(*talossim.Node)
+	}{
+		"requested reboot": {
+			start: func(c *bubble.Cluster) { c.RequestReboot("w1") },
+			steps: []nodeops.Step{nodeops.StepPrepare, nodeops.StepDrain, nodeops.StepStopStorage},
+			stop:  func(peer *talossim.Node) { peer.PowerOff() },
+		},
+		"installed upgrade": {
+			start: func(c *bubble.Cluster) { c.SetTalos("w1", bubble.TalosNext) },
+			steps: []nodeops.Step{nodeops.StepRecheck},
+			// The storage of w1 has stopped by then, so a power cut would make the volume unreadable whatever Ichor does.
+			stop: func(peer *talossim.Node) { peer.SetFaults(talossim.Faults{BlackHole: true}) },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.TwoWorkers.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
+				c.InstallLonghorn("cp1", []string{"w1", "w2"})
 
-		step := bubble.Pick(random, nodeops.StepPrepare, nodeops.StepDrain, nodeops.StepStopStorage)
-		longest := bubble.Pick(random, 5, 60) // Within 5 seconds, no status has changed.
-		delay := time.Duration(random.IntN(longest+1)) * time.Second
+				step := bubble.Pick(random, test.steps...)
+				longest := bubble.Pick(random, 5, 60) // Within 5 seconds, no status has changed.
+				delay := time.Duration(random.IntN(longest+1)) * time.Second
 
-		c.RequestReboot("w1")
-		c.RunTo("w1", step)
-		c.Node("w2").PowerOff()
-		<-time.After(delay)
+				test.start(c)
+				c.RunTo("w1", step)
+				test.stop(c.Node("w2"))
+				<-time.After(delay)
 
-		c.RunFor(time.Minute)
-		c.Expect(c.Node("w1").CallCount("Reboot")).To(BeZero(), "%s before step %s", delay, step)
+				c.RunFor(time.Minute)
+				c.Expect(c.Node("w1").CallCount("Reboot")).To(BeZero(), "%s before step %s", delay, step)
 
-		c.Repair()
-		c.Retry()
-		c.RunUntil("w1 has rebooted", func() bool { return c.Node("w1").Boots() == 2 })
-	})
+				c.Repair()
+				c.Retry()
+				c.RunUntil("w1 has rebooted", func() bool { return c.Node("w1").Boots() == 2 })
+			})
+		})
+	}
 }
 
 // The deletion of w1 needs no eviction, because it is off. It relies on the replica on w2, whose status is healthy.

@@ -3,11 +3,15 @@
 package export
 
 import (
+	"fmt"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
+	"github.com/maesh-dev/ichor/test/framework/slips"
 )
 
 func TestObjectsWithACredentialAreWithheld(t *testing.T) {
@@ -32,4 +36,40 @@ func TestObjectsWithACredentialAreWithheld(t *testing.T) {
 	g.Expect(c.errs).To(HaveEach(Succeed()))
 	g.Expect(c.Objects).To(ConsistOf(HaveField("GetName()", "open")))
 	g.Expect(c.Withheld).To(ConsistOf("TalosConfigPatch login (EnvironmentConfig /variables/https_proxy)", "ConfigMap files (key db.env)"))
+}
+
+// Export reads what the API server has stored, so a slip counts only if the server would accept the patch.
+func TestOneSlipInAStoredPatchNeverExportsItsPassword(t *testing.T) {
+	g := NewWithT(t)
+	rules := admission.Embedded()
+	stored := 0
+
+	for _, text := range slips.PatchDocuments {
+		for _, version := range slips.Versions(text) {
+			object := &unstructured.Unstructured{}
+			if yaml.Unmarshal([]byte(slips.PatchHead+version), &object.Object) != nil {
+				continue
+			}
+
+			object.SetNamespace("default")
+
+			rejections, err := rules.Check(object.Object)
+			g.Expect(err).NotTo(HaveOccurred())
+
+			if len(rejections) > 0 {
+				continue
+			}
+
+			stored++
+
+			c := &collector{Result: Result{Objects: []*unstructured.Unstructured{object}}}
+			c.withhold()
+
+			written, err := yaml.Marshal(c.Objects)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(fmt.Sprint(string(written), c.Withheld, c.errs)).NotTo(ContainSubstring(slips.Password), "seed %d:\n%s", *slips.Seed, version)
+		}
+	}
+
+	g.Expect(stored).To(BeNumerically(">", len(slips.PatchDocuments)), "some patches with a slip are accepted")
 }
