@@ -73,6 +73,8 @@ type Options struct {
 	// identity in any layout, and the caller must compare the result with the config. Whatever may be a credential moves
 	// to the Secret, or is an error.
 	Running bool
+	// FromFile is set with Running if the config was not read from a node. Talos may then never have accepted it.
+	FromFile bool
 	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
 	Allow []rules.ID
 	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from
@@ -182,7 +184,7 @@ func (c *converter) parse(documents []Document) []*source {
 		padded := append(bytes.Repeat([]byte("\n"), document.LinesBefore), document.Data...)
 
 		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: padded, policy: rules.Policy{Allowed: c.options.Allow}}
-		s.running = c.options.Running
+		s.running = c.options.Running && !c.options.FromFile
 		s.done = !s.parse(padded)
 		c.out.Comments = c.out.Comments || s.comments || document.Commented
 

@@ -167,6 +167,7 @@ func (m *Member) convert(options Options, contract version.Contract) (*convert.R
 
 	return convert.Convert(documents, convert.Options{
 		Name: unnamedValues, Layer: bootstrapv1.PatchLayerMachine, Secrets: true, Running: true, Allow: allow, Contract: contract,
+		FromFile: m.Reported.Version == "",
 	})
 }
 

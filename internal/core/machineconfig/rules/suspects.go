@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/text/credential"
@@ -64,6 +65,8 @@ func isSuspect(leaf merge.Leaf, texts map[string]string) bool {
 		file := texts[owner+"path"] + texts[owner+"mountPath"] + texts[owner+"name"]
 
 		return HasCredentialLine(leaf) || isPrivate(texts[owner+"permissions"]+texts[owner+"mode"]) || isSecretFile(file, text)
+	case isManifest(leaf.Pointer) && mayBeBrokenSecret(text):
+		return true
 	case parent == "extraArgs":
 		return secretFlag.MatchString(name) && !credential.IsHarmless(text)
 	case parent == "extraTags", strings.HasSuffix(strings.ToLower(parent), "headers"):
@@ -71,6 +74,11 @@ func isSuspect(leaf merge.Leaf, texts map[string]string) bool {
 	default:
 		return (isManifest(leaf.Pointer) || isArgument || isVariable || isPairValue) && MayHoldCredential(text)
 	}
+}
+
+// mayBeBrokenSecret reports whether manifests mention a Secret, and have a syntax error that could hide its data.
+func mayBeBrokenSecret(text string) bool {
+	return strings.Contains(text, "Secret") && eachManifest(text, func(*yaml.Node) bool { return true }) != nil
 }
 
 // isPrivate reports whether a file mode lets only the owner read.
