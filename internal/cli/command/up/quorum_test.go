@@ -144,6 +144,7 @@ func TestWatchPrintsWhatIchorDoesUnasked(t *testing.T) {
 		event("a", controlplanev1.PlanDefragmentingReason, "Defragmenting Machine on-cp", time.Second),
 		event("b", "FormerMemberStopped", "Shut down cp2", time.Minute),
 		event("c", "FormerMemberStopped", "Shut down in an earlier run", 2*time.Hour),
+		event("late", "FormerMemberStopped", "Shut down what has been reinstalled since", 6*time.Minute),
 		event("d", "KubeconfigCreated", "Created", time.Second),
 	).Build()
 

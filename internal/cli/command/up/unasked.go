@@ -22,6 +22,9 @@ import (
 // unaskedReasons are those of the events about what Ichor does to etcd by itself. No line shows that: it is too brief.
 var unaskedReasons = []string{"FormerMemberStopped", "FormerMemberErased", controlplanev1.PlanDefragmentingReason}
 
+// newsAge is how long an event is news. A recorder stores the repeats of an event minutes after the last one.
+const newsAge = 2 * time.Minute
+
 // printUnasked prints what happens to etcd without an edit of the folder: an alarm, the events, and why a member waits.
 func (f *follower) printUnasked(ctx context.Context, s snapshot) {
 	f.printChange("Alarm", s.etcdAlarm())
@@ -55,8 +58,9 @@ func (f *follower) newNotes(events []eventsv1.Event) (notes []string) {
 	for i := range events {
 		event := &events[i]
 		seen := lastSeen(event)
+		isNew := seen.After(f.started) && seen.After(f.noted[event.Name]) && time.Since(seen) < newsAge
 
-		if slices.Contains(unaskedReasons, event.Reason) && seen.After(f.started) && seen.After(f.noted[event.Name]) {
+		if isNew && slices.Contains(unaskedReasons, event.Reason) {
 			f.noted[event.Name] = seen
 			notes = append(notes, event.Note)
 		}
