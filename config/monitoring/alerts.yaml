@@ -79,6 +79,14 @@ spec:
       annotations:
         summary: A node operation in Cluster {{ $labels.cluster }} has failed or is stuck. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
         runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/kinds/taloscontrolplane.md#failures
+    - alert: IchorNodeNeedsUser
+      expr: sum by (namespace, cluster, reason) (ichor_nodes{needs_user="true",reason!~"OperationFailed|OperationStuck"}) > 0
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: A node of Cluster {{ $labels.cluster }} needs you ({{ $labels.reason }}). Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/reasons.md#node-operations
     - alert: IchorNodeOperationBlocked
       expr: ichor_nodes{reason=~"EtcdUnsafe|StorageUnsafe|StorageBlocked|UpgradeUnsupported|ConfigInvalid"} > 0
       for: 2h

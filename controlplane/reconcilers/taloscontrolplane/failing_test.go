@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -100,6 +101,11 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	f := newFixture(t)
 	f.settle()
 
+	healthy := f.controlPlane()
+	conditions.Set(healthy, trueCondition(controlplanev1.AvailableCondition, "Available", ""))
+	conditions.Set(healthy, trueCondition(controlplanev1.EtcdClusterHealthyCondition, "Healthy", ""))
+	f.Expect(f.store.Status().Update(f.ctx, healthy)).To(Succeed())
+
 	failures := actionsCounter.WithLabelValues(actionObserve, resultFailure)
 	reason := f.controlPlane().Status.Plan.Reason
 	counted := testutil.ToFloat64(failures)
@@ -118,6 +124,8 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	reported := f.controlPlane()
 	f.Expect(reported.Status.Plan).To(And(HaveField("Action", "Wait"), HaveField("Reason", controlplanev1.PlanObservationFailedReason)))
 	f.Expect(reported.Status.Plan.Message).NotTo(ContainSubstring(serverMessage))
+	f.Expect(conditions.IsUnknown(reported, controlplanev1.AvailableCondition)).To(BeTrue())
+	f.Expect(conditions.IsUnknown(reported, controlplanev1.EtcdClusterHealthyCondition)).To(BeTrue())
 
 	f.fails(2)
 	f.Expect(f.controlPlane().ResourceVersion).To(Equal(reported.ResourceVersion), "a retry does not write the status")

@@ -56,7 +56,15 @@ func (r reporter) report(ctx context.Context, seen *observation, decision contro
 // maxObservationFailures is the number of consecutive read failures before the plan reports them.
 const maxObservationFailures = 2
 
-// reportObservationFailed replaces a stale plan with a fixed message, so that it is written only once. The error is logged.
+// observedConditions are those that an observation refreshes. Initialized is not among them, because it never changes back.
+var observedConditions = []string{
+	clusterv1.AvailableCondition, controlplanev1.CertificatesAvailableCondition, controlplanev1.EtcdClusterHealthyCondition,
+	controlplanev1.ControlPlaneComponentsHealthyCondition, controlplanev1.MachinesReadyCondition, controlplanev1.MachinesUpToDateCondition,
+	controlplanev1.NodeOperationsCondition,
+}
+
+// reportObservationFailed replaces a stale plan with a fixed message, so that it is written only once, and makes the
+// conditions Unknown that it would otherwise leave true. The error is logged.
 func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplanev1.TalosControlPlane) error {
 	if tcp.Status.Plan.Reason == controlplanev1.PlanObservationFailedReason {
 		return nil
@@ -72,6 +80,12 @@ func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplane
 		Action: controlplane.Wait{}, Reason: controlplanev1.PlanObservationFailedReason,
 		Message: "Failed to read the control plane's objects from the API server; retrying. See the control-plane controller logs for the error",
 	}, "", r.clock.Now())
+
+	for _, name := range observedConditions {
+		if conditions.IsTrue(tcp, name) {
+			conditions.Set(tcp, unknownCondition(name, controlplanev1.PlanObservationFailedReason, tcp.Status.Plan.Message))
+		}
+	}
 
 	err := r.patchStatus(ctx, before, tcp)
 	if err == nil || apierrors.IsConflict(err) {

@@ -3,6 +3,7 @@
 package disruption
 
 import (
+	"cmp"
 	"context"
 	"maps"
 
@@ -12,22 +13,32 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// FailedChangesName returns the name of the ConfigMap with a Cluster's failed changes.
+func FailedChangesName(cluster string) string { return cluster + "-failed-changes" }
+
 // UpdateFailedChanges applies update to a Cluster's record of failed changes, and writes the result if it differs. The
 // Cluster owns that ConfigMap, so a move includes it. It returns a conflict error if another writer was first.
 func UpdateFailedChanges(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, update func(nodeops.FailedChanges) nodeops.FailedChanges) error {
-	object, err := getConfigMap(ctx, c, cluster, cluster.Name+"-failed-changes")
+	object, err := getConfigMap(ctx, c, cluster, FailedChangesName(cluster.Name))
 	if err != nil {
 		return err
 	}
 
-	stored, err := decodeData[nodeops.FailedChange](object, "failed change")
+	changes := update(decodeData(object, func(text string) nodeops.FailedChange {
+		return nodeops.FailedChange{Unreadable: text, MachineDeleted: true}
+	}))
+
+	data, err := encodeData(changes)
 	if err != nil {
 		return err
 	}
 
-	data, err := encodeData(update(stored))
-	if err != nil || maps.Equal(data, object.Data) {
-		return err
+	for machine, change := range changes {
+		data[machine] = cmp.Or(change.Unreadable, data[machine])
+	}
+
+	if maps.Equal(data, object.Data) {
+		return nil
 	}
 
 	object.Data = data

@@ -13,8 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // Label marks the ConfigMaps that the control-plane manager caches, which include all leases.
@@ -25,6 +23,9 @@ const Deletion = "delete"
 
 // Defragmentation is the operation ID of a Machine while its etcd member is defragmented.
 const Defragmentation = "defragment"
+
+// Unreadable is the operation ID of an entry that could not be parsed. It holds its Machine until Prune has repaired it.
+const Unreadable = "unreadable"
 
 // Entry permits the disruption of one Machine.
 type Entry struct {
@@ -62,10 +63,7 @@ func Read(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster)
 		return nil, fmt.Errorf("read disruption lease %s: %w", key.Name, err)
 	}
 
-	entries, err := decodeData[Entry](object, "lease entry")
-	if err != nil {
-		return nil, err
-	}
+	entries := decodeData(object, func(string) Entry { return Entry{Operation: Unreadable} })
 
 	return &Lease{Entries: entries, object: object}, nil
 }
@@ -168,40 +166,6 @@ func (l *Lease) Replace(ctx context.Context, writer client.Writer, release []str
 	return nil
 }
 
-// Prune releases the entries of Machines that no longer exist, and of deletions that a move or a restore has dropped. It
-// confirms each with a live read. Do not call it for a paused Cluster: a move may not have created the Machines yet.
-func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Reader) error {
-	var gone []string
-
-	for name, entry := range l.Entries {
-		key := client.ObjectKey{Namespace: l.object.Namespace, Name: name}
-		machine := &clusterv1.Machine{}
-
-		err := cached.Get(ctx, key, machine)
-		if apierrors.IsNotFound(err) || (err == nil && entry.isDroppedDeletionOf(machine)) {
-			err = live.Get(ctx, key, machine)
-		}
-
-		switch {
-		case apierrors.IsNotFound(err), err == nil && entry.isDroppedDeletionOf(machine):
-			gone = append(gone, name)
-		case err != nil:
-			return fmt.Errorf("read Machine %s of operation %s: %w", name, entry.Operation, err)
-		}
-	}
-
-	return l.Release(ctx, cached, gone...)
-}
-
-// isDroppedDeletionOf reports whether the entry is for the deletion of a Machine that is not being deleted. A control
-// plane takes the entry before it deletes one of its Machines, and so releases an unused one itself.
-func (e Entry) isDroppedDeletionOf(machine *clusterv1.Machine) bool {
-	owner := metav1.GetControllerOfNoCopy(machine)
-	ofControlPlane := owner != nil && owner.APIVersion == controlplanev1.GroupVersion.String()
-
-	return e.Operation == Deletion && machine.DeletionTimestamp.IsZero() && !ofControlPlane
-}
-
 // Save creates a new ConfigMap or updates one that was read. It returns a conflict error if another writer was first.
 func Save(ctx context.Context, writer client.Writer, object *corev1.ConfigMap) error {
 	if object.ResourceVersion != "" {
@@ -216,20 +180,20 @@ func Save(ctx context.Context, writer client.Writer, object *corev1.ConfigMap) e
 	return err
 }
 
-// decodeData parses the JSON value of each Machine. what names such a value in errors.
-func decodeData[T any](object *corev1.ConfigMap, what string) (map[string]T, error) {
+// decodeData parses the JSON value of each Machine. For a value that is invalid, it calls unreadable.
+func decodeData[T any](object *corev1.ConfigMap, unreadable func(text string) T) map[string]T {
 	values := make(map[string]T, len(object.Data))
 
 	for machine, text := range object.Data {
 		var value T
-		if err := json.Unmarshal([]byte(text), &value); err != nil {
-			return nil, fmt.Errorf("ConfigMap %s: data.%s is not a %s; correct or remove it: %w", object.Name, machine, what, err)
+		if json.Unmarshal([]byte(text), &value) != nil {
+			value = unreadable(text)
 		}
 
 		values[machine] = value
 	}
 
-	return values, nil
+	return values
 }
 
 func encodeData[T any](values map[string]T) (map[string]string, error) {

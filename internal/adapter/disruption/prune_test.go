@@ -25,6 +25,9 @@ func TestLeaseFollowsTheMachinesThatExist(t *testing.T) {
 	deleted.DeletionTimestamp = new(metav1.Now())
 	deleted.Finalizers = []string{clusterv1.MachineFinalizer}
 
+	damaged := running.DeepCopy()
+	damaged.Annotations = map[string]string{controlplanev1.OperationAnnotation: "{"}
+
 	ofControlPlane := running.DeepCopy()
 	ofControlPlane.OwnerReferences = []metav1.OwnerReference{{APIVersion: controlplanev1.GroupVersion.String(), Controller: new(true)}}
 
@@ -36,6 +39,8 @@ func TestLeaseFollowsTheMachinesThatExist(t *testing.T) {
 		"an operation":                         {operation: "id", cached: running, live: running, kept: true},
 		"an operation of a missing Machine":    {operation: "id"},
 		"a Machine that is not cached yet":     {operation: "id", live: running, kept: true},
+		"an unreadable entry, no operation":    {operation: disruption.Unreadable, cached: running, live: running},
+		"an unreadable entry and record":       {operation: disruption.Unreadable, cached: damaged, live: damaged, kept: true},
 		"a deletion":                           {operation: disruption.Deletion, cached: deleted, live: deleted, kept: true},
 		"a deletion that is not cached yet":    {operation: disruption.Deletion, cached: running, live: deleted, kept: true},
 		"a deletion that a move has dropped":   {operation: disruption.Deletion, cached: running, live: running},

@@ -22,6 +22,9 @@ type FailedChange struct {
 	// MachineDeleted is true once the Machine is being deleted or gone, and HandedOver once another Machine has the failure.
 	MachineDeleted bool `json:"departed,omitempty"`
 	HandedOver     bool `json:"handedOver,omitempty"`
+
+	// Unreadable is the stored text if that could not be parsed. Such a copy counts as one of a deleted Machine.
+	Unreadable string `json:"-"`
 }
 
 // FailedChanges holds each FailedChange by the name of its Machine.

@@ -5,7 +5,9 @@ package nodeops
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -26,6 +28,9 @@ type State struct {
 	// Volumes are those that the node has had ready. AcceptDisks is true from the user's request until Next has acted on it.
 	Volumes     volumes.Known
 	AcceptDisks bool
+
+	// Unreadable names the annotations that could not be parsed. Their parts are empty, and Store leaves them as they are.
+	Unreadable []string
 }
 
 // Running reports whether an operation is running.
@@ -49,18 +54,32 @@ func (s *State) fieldsByAnnotation() map[string]any {
 	}
 }
 
-// StateOf reads the state of a Machine.
+// stateAnnotations are sorted, so that the same damage always gives the same message.
+var stateAnnotations = slices.Sorted(maps.Keys((&State{}).fieldsByAnnotation()))
+
+// StateOf reads the state of a Machine. If an annotation is invalid, it returns the rest together with the error.
 func StateOf(machine *clusterv1.Machine) (State, error) {
-	var state State
+	var (
+		state   State
+		invalid error
+	)
 
 	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
 	_, state.AcceptDisks = machine.Annotations[controlplanev1.AcceptDisksAnnotation]
 
-	for name, part := range state.fieldsByAnnotation() {
-		if value, ok := machine.Annotations[name]; ok {
-			if err := json.Unmarshal([]byte(value), part); err != nil {
-				return State{}, fmt.Errorf("annotation %s of Machine %s is invalid; correct or remove it: %w", name, machine.Name, err)
-			}
+	parts := state.fieldsByAnnotation()
+
+	for _, name := range stateAnnotations {
+		value, ok := machine.Annotations[name]
+		if !ok {
+			continue
+		}
+
+		if err := json.Unmarshal([]byte(value), parts[name]); err != nil {
+			reflect.ValueOf(parts[name]).Elem().SetZero()
+
+			state.Unreadable = append(state.Unreadable, name)
+			invalid = fmt.Errorf("annotation %s of Machine %s is invalid; correct or remove it: %w", name, machine.Name, err)
 		}
 	}
 
@@ -70,7 +89,7 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 		state.History.ReplacedImage = ReplacedImage{System: record.Before.System, BootID: record.Before.BootID}
 	}
 
-	return state, nil
+	return state, invalid
 }
 
 // UnmarshalJSON also reads the records of earlier releases, which have the flags harmed and reverted in place of Harm
@@ -106,9 +125,11 @@ const RemediationSuspended = "ichor-node-operation"
 // Store writes the state into a Machine's annotations, and updates the Cluster API annotations that depend on it.
 func (s State) Store(annotations map[string]string) error {
 	for name, part := range s.fieldsByAnnotation() {
-		delete(annotations, name)
-
 		if reflect.ValueOf(part).Elem().IsZero() {
+			if !slices.Contains(s.Unreadable, name) {
+				delete(annotations, name)
+			}
+
 			continue
 		}
 
@@ -128,6 +149,15 @@ func (s State) Store(annotations map[string]string) error {
 		delete(annotations, controlplanev1.AcceptDisksAnnotation)
 	}
 
+	if len(s.Unreadable) == 0 {
+		s.storeForClusterAPI(annotations)
+	}
+
+	return nil
+}
+
+// storeForClusterAPI sets the deletion hook and suspends remediation as the state requires.
+func (s State) storeForClusterAPI(annotations map[string]string) {
 	// A deletion hook keeps the Machine until its after-reboot Job has run.
 	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
 
@@ -143,8 +173,6 @@ func (s State) Store(annotations map[string]string) error {
 	case !suspend && value == RemediationSuspended:
 		delete(annotations, clusterv1.MachineSkipRemediationAnnotation)
 	}
-
-	return nil
 }
 
 // OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that

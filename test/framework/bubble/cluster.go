@@ -374,8 +374,19 @@ func (c *Cluster) Machines() []clusterv1.Machine {
 	return list.Items
 }
 
+// Mistyped is the value with which a story damages a record. Any other unreadable one is Ichor's own error.
+const Mistyped = "hold"
+
 func stateOf(machine *clusterv1.Machine) nodeops.State {
-	return nodeopstest.Must(nodeops.StateOf(machine))
+	state, err := nodeops.StateOf(machine)
+
+	for _, name := range state.Unreadable {
+		if machine.Annotations[name] != Mistyped {
+			Must(err)
+		}
+	}
+
+	return state
 }
 
 // Plan reads the published plan.

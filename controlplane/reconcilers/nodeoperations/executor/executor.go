@@ -86,7 +86,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	result := ctrl.Result{RequeueAfter: nextPoll(s.Manager, &seen.facts, seen.poll.result.Ready)}
 
 	switch {
-	case annotations.HasPaused(stored.machine):
+	case annotations.HasPaused(stored.machine), stored.isDamaged():
 		return result, nil
 	case cancelTask == nil: // no background task is running
 		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: &stateStore{stored, s}, observed: seen}
@@ -149,9 +149,14 @@ func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1
 		granted = ""
 	}
 
-	state, err := nodeops.StateOf(machine)
+	state, _ := nodeops.StateOf(machine) // the scheduler reports an unreadable state
 
-	return &storedOperation{machine: machine, state: state, lease: lease, grantedID: granted}, err
+	return &storedOperation{machine: machine, state: state, lease: lease, grantedID: granted}, nil
+}
+
+// isDamaged reports whether a part of the operation is unreadable. The node is then only polled.
+func (o *storedOperation) isDamaged() bool {
+	return len(o.state.Unreadable) > 0 || o.grantedID == disruption.Unreadable
 }
 
 // mayBeCached reports whether it is safe to act on a Machine and a lease from the cache. For a running operation, a

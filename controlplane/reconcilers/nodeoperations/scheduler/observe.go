@@ -213,8 +213,7 @@ func (v *clusterView) markManager(node string) {
 // machineOf combines a Machine with its executor's last result. As a side effect, it updates v: finished if the lease
 // entry can be released, and stale and wake if the result predates the current inputs or the last operation.
 func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
-	state, err := s.Memory.StateOf(object)
-	v.problem = cmp.Or(v.problem, err)
+	state, damage := s.Memory.StateOf(object)
 
 	entry, leased := v.lease.Entries[object.Name]
 	if leased && entry.Operation == state.History.LastOperation {
@@ -238,6 +237,10 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 	}
 
 	m.Assessment.Problem = cmp.Or(m.Assessment.Problem, s.Path.Waiting(m.Name))
+
+	if damage != nil { // holds this node as a lock does
+		m.Settings.Prohibition = nodeops.Blocked(controlplanev1.PlanRecordInvalidReason, "%v", damage)
+	}
 
 	// Scheduling waits for a stale result only if the Machine has a Node, because polling any other can take long.
 	switch {

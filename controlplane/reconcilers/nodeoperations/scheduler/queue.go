@@ -175,7 +175,7 @@ func (s *pass) update(ctx context.Context, kept *keptPass, name string) (finishe
 	m.Leased = m.Leased || v.stale
 
 	newInputs := len(v.wake) > 0
-	if v.problem != nil || newInputs || !kept.queue.Update(&m) {
+	if len(m.State.Unreadable) > 0 || newInputs || !kept.queue.Update(&m) {
 		return false, errOutdated
 	}
 

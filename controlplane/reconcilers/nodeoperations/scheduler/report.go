@@ -6,6 +6,7 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -34,8 +35,8 @@ const (
 var (
 	nodesGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "ichor_nodes",
-		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan.",
-	}, []string{"namespace", "cluster", "talos_version", "reason"})
+		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan. needs_user is true if only a person can clear that.",
+	}, []string{"namespace", "cluster", "talos_version", "reason", "needs_user"})
 
 	endpointGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "ichor_control_plane_endpoint_up",
@@ -127,7 +128,7 @@ func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
 	}})
 
-	nodesGauge.WithLabelValues(s.Key.Namespace, s.Key.Name, "", controlplanev1.NodesUnknownReason).Set(float64(len(v.allMachines)))
+	countNodes(s.Key, "", controlplanev1.NodesUnknownReason, float64(len(v.allMachines)))
 
 	return err
 }
@@ -197,8 +198,16 @@ func setNodesGauge(cluster client.ObjectKey, plan schedule.Plan) {
 	deleteSeries(cluster, nodesGauge)
 
 	for labels, count := range counts {
-		nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, labels[0], labels[1]).Set(count)
+		countNodes(cluster, labels[0], labels[1], count)
 	}
+}
+
+// countNodes sets one series of nodesGauge. A wait that the user has asked for, such as a lock, needs nobody.
+func countNodes(cluster client.ObjectKey, talosVersion, reason string, count float64) {
+	row := reasons.Of(reason)
+	needsUser := row.Class == reasons.NeedsUser && !row.Expected
+
+	nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, talosVersion, reason, strconv.FormatBool(needsUser)).Set(count)
 }
 
 func setEndpointGauge(cluster client.ObjectKey, up bool) {

@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 // samplesPerTolerance is how often the cluster's health is read within Timing.Tolerance while a rollout is watched.
@@ -80,10 +81,13 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 // trackFailures keeps a copy of each failure outside its Machine, which may be deleted at any time.
 func (s watcher) trackFailures(ctx context.Context, v *clusterView) error {
 	return disruption.UpdateFailedChanges(ctx, s.Client, s.Cluster, func(stored nodeops.FailedChanges) nodeops.FailedChanges {
-		v.FailedChanges = stored // TrackFailures starts from these
+		unreadable := rolloutwatch.RecallFailures(&v.Cluster, stored)
 		v.FailedChanges = rolloutwatch.TrackFailures(&v.Cluster)
+		v.Checks.UnknownFailures = schedule.CheckFailedChanges(disruption.FailedChangesName(s.Key.Name), unreadable)
 
-		return v.FailedChanges
+		maps.Copy(unreadable, v.FailedChanges)
+
+		return unreadable
 	})
 }
 
@@ -153,11 +157,7 @@ func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 	machine := v.machineByName[v.Verdict.BlamedMachine]
 	failure := v.Verdict.Failure
 
-	state, err := s.Memory.StateOf(machine)
-	if err != nil {
-		return err
-	}
-
+	state, _ := s.Memory.StateOf(machine) // Store keeps what is unreadable
 	changed := machine.DeepCopy()
 	state.Failure = failure
 

@@ -16,6 +16,32 @@ import (
 // A failure outlives its Machine. TrackFailures keeps a copy of it, and Watch stores that on the Machine that would get
 // the change next. From there, a retry or an edit ends it like any other.
 
+// RecallFailures sets c.FailedChanges to the stored copies that are readable. Each of a failure and its copy stands in
+// for the other if that is unreadable. It returns the unreadable copies of Machines that no longer exist.
+func RecallFailures(c *nodeops.Cluster, stored nodeops.FailedChanges) (unreadable nodeops.FailedChanges) {
+	c.FailedChanges = nodeops.FailedChanges{}
+	unreadable = nodeops.FailedChanges{}
+
+	for name, change := range stored {
+		if change.Unreadable == "" {
+			c.FailedChanges[name] = change
+		} else {
+			unreadable[name] = change
+		}
+	}
+
+	for i := range c.Machines {
+		m := &c.Machines[i]
+		delete(unreadable, m.Name)
+
+		if len(m.State.Unreadable) > 0 && !m.State.Failed() {
+			m.State.Failure = c.FailedChanges[m.Name].Failure
+		}
+	}
+
+	return unreadable
+}
+
 // TrackFailures returns the cluster's FailedChanges, brought up to date. They are copies of the Machines' failures, and
 // keep a rollout stopped if a failed Machine is deleted. Such a copy stays until the user edits or retries the change.
 func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {

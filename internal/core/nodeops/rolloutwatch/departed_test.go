@@ -97,3 +97,19 @@ func TestFailureOfADeletedMachineEndsOnlyWithARetryOrAnEdit(t *testing.T) {
 	g.Expect(pass(c, wanting("w2", "b"))).To(BeEmpty())
 	g.Expect(c.FailedChanges).To(BeEmpty())
 }
+
+func TestFailureAndItsCopyStandInForEachOther(t *testing.T) {
+	g := NewWithT(t)
+	failure := nodeops.Failure{Kind: nodeops.KindConfig, Goal: "bad"}
+	damagedCopy := nodeops.FailedChange{Unreadable: "?", MachineDeleted: true}
+
+	c := &nodeops.Cluster{Machines: []nodeops.Machine{wanting("w1", "bad"), wanting("w2", "bad")}}
+	c.Machines[0].State.Unreadable = []string{"an annotation"}
+	c.Machines[1].State.Failure = failure
+
+	unreadable := rolloutwatch.RecallFailures(c, nodeops.FailedChanges{"w1": {Failure: failure}, "w2": damagedCopy, "gone": damagedCopy})
+
+	g.Expect(unreadable).To(Equal(nodeops.FailedChanges{"gone": damagedCopy}))
+	g.Expect(c.Machines[0].State.Failure).To(Equal(failure))
+	g.Expect(rolloutwatch.TrackFailures(c)).To(And(HaveLen(2), HaveEach(HaveField("Failure", failure))))
+}

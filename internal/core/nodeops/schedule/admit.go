@@ -33,6 +33,9 @@ type Input struct {
 type Checks struct {
 	Schematics, Gates, Snapshot nodeops.Blocker
 
+	// UnknownFailures is the result of CheckFailedChanges.
+	UnknownFailures nodeops.Blocker
+
 	// Safety returns the verdict on disrupting a Machine while other nodes are disrupted. Nil blocks all work.
 	Safety func(m *nodeops.Machine, disrupted []string) nodeops.Blocker
 }

@@ -234,8 +234,8 @@ func withDeletion(row Row, m *nodeops.Machine) Row {
 	}
 }
 
-// rowOf describes a Machine's running or next operation. Its Blocker is the first that applies of: stuck, failed,
-// running, waiting, up to date.
+// rowOf describes a Machine's running or next operation. Its Blocker is the first that applies of: unreadable,
+// stuck, failed, running, waiting, up to date.
 func rowOf(admission Admission) Row {
 	m := admission.Machine
 	record := &m.State.Record
@@ -252,6 +252,8 @@ func rowOf(admission Admission) Row {
 	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
 
 	switch {
+	case len(m.State.Unreadable) > 0:
+		row.Blocker = m.Settings.Prohibition
 	case record.Stuck:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
 	case m.State.Failed() && record.Step == nodeops.StepRetest:
@@ -392,6 +394,10 @@ func (p Plan) WithHealth(c *Input) Plan {
 
 	p.WatchedUntil = c.Verdict.WatchEnds
 	p.Warnings = slices.Concat(newMachineWarnings(c), p.Warnings, revertedObjects(c).Sentences())
+
+	if unknown := c.Checks.UnknownFailures; unknown.Blocks() && p.Reason != unknown.Reason {
+		p.Warnings = append(p.Warnings, "Planned work waits, because "+unknown.Message)
+	}
 
 	var aftermath []string
 

@@ -4,6 +4,7 @@ package schedule
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -33,6 +34,7 @@ type precondition func(*scheduler, queued) nodeops.Blocker
 var permission = []precondition{
 	(*scheduler).notProhibited, // Node operations must be activated, and no mode, strategy or lock label may forbid them.
 	(*scheduler).notStopped,    // A change that has failed on one node must not reach another.
+	(*scheduler).failuresKnown, // Planned work must wait while it may be a change that has failed on a deleted Machine.
 	(*scheduler).notSuspected,  // A config change must wait until it is known whether it has caused a failure.
 	(*scheduler).connected,     // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
 	(*scheduler).cleanedUp,     // A node that an aborted operation has left cordoned must be back in service before another is drained.
@@ -164,6 +166,21 @@ func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	}
 
 	return nodeops.Blocker{}
+}
+
+// CheckFailedChanges returns a blocker if the failure of a deleted Machine is unreadable in the ConfigMap of that name.
+func CheckFailedChanges(configMap string, unreadable nodeops.FailedChanges) nodeops.Blocker {
+	if len(unreadable) == 0 {
+		return nodeops.Blocker{}
+	}
+
+	return nodeops.Blocked(controlplanev1.PlanRecordInvalidReason,
+		"the change that has failed on the deleted Machine %s is unreadable in ConfigMap %s. Correct that value, or check the pending changes and run %s",
+		prose.Names(slices.Sorted(maps.Keys(unreadable))), configMap, prose.Command("retry"))
+}
+
+func (s *scheduler) failuresKnown(m queued) nodeops.Blocker {
+	return blockIf(purposeOf(m) == admission.Planned, s.Checks.UnknownFailures)
 }
 
 // repairNotStopped applies notStopped to an urgent repair only. Urgent reverts must run although a change has failed.

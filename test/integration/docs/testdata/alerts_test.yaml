@@ -68,6 +68,23 @@ tests:
         summary: Node operations in Cluster a are blocked (StorageBlocked). Run clusterctl ichor plan -n team --cluster a
         runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-rollout-is-stuck
 
+- name: a volume is lost, and another node is locked
+  interval: 1m
+  input_series:
+  - series: ichor_nodes{namespace="team",cluster="a",reason="VolumeLost",needs_user="true"}
+    values: 1x20
+  - series: ichor_nodes{namespace="team",cluster="b",reason="MachineLocked",needs_user="false"}
+    values: 1x20
+  alert_rule_test:
+  - {eval_time: 14m, alertname: IchorNodeNeedsUser, exp_alerts: []}
+  - eval_time: 16m
+    alertname: IchorNodeNeedsUser
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a, reason: VolumeLost}
+      exp_annotations:
+        summary: A node of Cluster a needs you (VolumeLost). Run clusterctl ichor plan -n team --cluster a
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/reasons.md#node-operations
+
 - name: an endpoint is down
   interval: 1m
   input_series:
