@@ -9,6 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // facts returns what decides a config change's effect on the node, including the volumes that Ichor may erase.
@@ -120,8 +121,8 @@ func (a *assessor) workDespiteLoss(config, reboot nodeops.Work) nodeops.Work {
 	return work
 }
 
-// endangeredVolumes reports that the next boot may not find a volume where it is now. It also clears a.Work if that
-// reboots into such a boot, unless it takes a change back.
+// endangeredVolumes reports that the next boot may not find a volume where it is now, after any volumes that are lost
+// already. It also clears a.Work if that reboots into such a boot, unless it takes a change back.
 func (a *assessor) endangeredVolumes() nodeops.Blocker {
 	config := a.Node.Active
 	if a.Work.Kind == nodeops.KindConfig && a.Work.Reboots() {
@@ -139,7 +140,9 @@ func (a *assessor) endangeredVolumes() nodeops.Blocker {
 		a.Work = nodeops.Work{}
 	}
 
-	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s. Reboots wait until then", problem)
+	lost := a.KnownVolumes.Loss(a.KnownVolumes.NotInUse(a.Node.Volumes), a.Input.Machine.Name)
+
+	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s. Reboots wait until then", prose.JoinNonEmpty(". Also, ", lost.Problem, problem))
 }
 
 // unreadyVolumes reports a volume that is not ready as a problem, unless pending work may still correct it.

@@ -194,3 +194,29 @@ func TestNodeThatHasLostAVolumeRebootsOnlyOnRequest(t *testing.T) {
 		})
 	}
 }
+
+// A clone holds a requested reboot up, so the message says that, also if another volume's remedy is that reboot.
+func TestMessageSaysWhyARequestedRebootWaits(t *testing.T) {
+	cloned := volumes.Status{ID: "u-data", Phase: volumes.PhaseReady, UUID: "1", DiskName: "disk S1", Copies: []string{"disk S2"}}
+	pulled := volumes.Status{ID: "u-logs", Phase: volumes.PhaseReady, UUID: "2", DiskName: "disk S3", DiskMissing: true}
+
+	for name, test := range map[string]struct {
+		statuses volumes.Statuses
+		start    string
+	}{
+		"a clone":                   {volumes.Statuses{cloned}, "volume u-data is in use on disk S1"},
+		"a clone and a pulled disk": {volumes.Statuses{cloned, pulled}, "volume u-logs was on disk S3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := upToDate(bundle)
+			s.Node.Volumes = test.statuses
+			s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "1"}
+
+			got := assess.Assess(*s)
+			g.Expect(got.Work).To(BeZero())
+			g.Expect(got.Problem.Message).To(And(HavePrefix(test.start), HaveSuffix("remove its disk. Reboots wait until then")))
+			g.Expect(got.Problem.Message).NotTo(MatchRegexp("also exists.*also exists"))
+		})
+	}
+}

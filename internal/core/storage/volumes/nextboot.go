@@ -34,6 +34,11 @@ func (k Known) NextBoot(statuses Statuses, config []byte, disks func() []Disk, m
 	return prose.JoinNonEmpty(". Also, ", problems...)
 }
 
+// NotInUse returns the volumes that NextBoot leaves out, because the node does not use them as it did.
+func (k Known) NotInUse(statuses Statuses) Statuses {
+	return xslices.Filter(statuses, func(status Status) bool { return !k.of(status.ID).inUse(status) })
+}
+
 func wholeDiskAtBoot(status Status, config []byte, disks []Disk) string {
 	c, err := configloader.NewFromBytes(config)
 	if err != nil {
