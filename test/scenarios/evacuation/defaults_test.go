@@ -142,12 +142,12 @@ func TestLeavingSomethingOutLosesNoData(t *testing.T) {
 		}
 
 		e.must(e.Client.Delete(e.Ctx, &clusterv1.MachineDeployment{ObjectMeta: e.meta("md")}, foreground))
-		e.evacuation(longhornNodes[1], "False")
+		e.refused(longhornNodes[1], "WaitingForCapacity")
 		held()
 	})
 
 	e.Step("each hold ends through its remedy", func() {
-		e.evacuation(longhornNodes[1], "False WaitingForCapacity: .*add a storage node")
+		e.refused(longhornNodes[1], "WaitingForCapacity: .*add a storage node")
 		e.Create(builder.These{longhornStorage, clusterConfig()}, pool("new", 1))
 		e.longhorn.StallRebuilds(false)
 		e.gone(longhornNodes...)

@@ -157,6 +157,12 @@ func (e *env) evacuation(machine, pattern string) {
 	e.condition(&clusterv1.Machine{}, machine, controlplanev1.MachineStorageEvacuatedCondition, pattern)
 }
 
+// refused waits until Ichor says why Cluster API may not delete a Machine, and checks that it has not.
+func (e *env) refused(machine, pattern string) {
+	e.condition(&clusterv1.Machine{}, machine, controlplanev1.MachineDeletionAllowedCondition, "False "+pattern)
+	e.ExpectWithOffset(1, scenario.Get(e, machine, &clusterv1.Machine{}).DeletionTimestamp).To(BeNil())
+}
+
 func (e *env) storageStatus(conditionType, pattern string) {
 	e.condition(&bootstrapv1.TalosStorage{}, storageName, conditionType, pattern)
 }

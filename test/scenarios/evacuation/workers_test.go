@@ -70,9 +70,7 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 
 		e.Annotate(&clusterv1.Machine{}, w[0], clusterv1.DeleteMachineAnnotation, "")
 		e.Patch(md, "md", func() { md.Spec.Replicas = new(int32(3)) })
-		e.condition(&clusterv1.Machine{}, w[0], controlplanev1.MachineDeletionAllowedCondition,
-			"False EvacuationBlocked: 1 volume blocks .*claim default/local .*strict-local")
-		e.Expect(e.machine(w[0])).To(HaveField("DeletionTimestamp", BeNil()))
+		e.refused(w[0], "EvacuationBlocked: 1 volume blocks .*claim default/local .*strict-local")
 		e.untouched(w[0])
 		e.Steady()
 		e.NodesAreReady(5)
