@@ -249,8 +249,6 @@ func rowOf(admission Admission) Row {
 		row.Target = cmp.Or(record.Work.Target, record.Before.System)
 	}
 
-	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
-
 	switch {
 	case len(m.State.Unreadable) > 0:
 		row.Blocker = m.Settings.Prohibition
@@ -258,7 +256,7 @@ func rowOf(admission Admission) Row {
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
 	case m.State.Failed() && record.Step == nodeops.StepRetest:
 		row.fail(m, prose.WithCause("Repeating the check with the previous config", record.Message))
-	case m.Leased && m.State.Failed() && recovering:
+	case m.Leased && m.State.Failed() && isRecovering(m):
 		row.fail(m, prose.WithCause("Waiting for the node to recover", m.State.History.Sync.Problem))
 	case m.Leased || admission.Granted:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
@@ -272,6 +270,10 @@ func rowOf(admission Admission) Row {
 	}
 
 	return row
+}
+
+func isRecovering(m *nodeops.Machine) bool {
+	return m.State.Record.Step == nodeops.StepUndo || m.State.Record.Step == nodeops.StepRecover || m.Work().TakesBack()
 }
 
 // hasCurrentFailure reports whether the Machine stores a failure of work that the user has not edited since. After an
