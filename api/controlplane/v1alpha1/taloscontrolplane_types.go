@@ -137,6 +137,10 @@ type TalosControlPlaneStatus struct {
 	// +optional
 	Nodes NodesStatus `json:"nodes,omitempty,omitzero"`
 
+	// nodeOperations summarizes the Cluster's TalosNodes.
+	// +optional
+	NodeOperations NodeOperationsStatus `json:"nodeOperations,omitempty,omitzero"`
+
 	// plan is what happens next, or what blocks it.
 	// +optional
 	Plan PlanStatus `json:"plan,omitempty,omitzero"`

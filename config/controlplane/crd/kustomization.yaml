@@ -4,3 +4,6 @@ kind: Kustomization
 resources:
 - bases/controlplane.ichor.maesh.dev_taloscontrolplanes.yaml
 - bases/controlplane.ichor.maesh.dev_taloscontrolplanetemplates.yaml
+- bases/controlplane.ichor.maesh.dev_talosconsents.yaml
+- bases/controlplane.ichor.maesh.dev_taloshistories.yaml
+- bases/controlplane.ichor.maesh.dev_talosnodes.yaml

@@ -143,8 +143,31 @@ rules:
   - controlplane.ichor.maesh.dev
   resources:
   - taloscontrolplanes/status
+  - talosnodes/status
   verbs:
   - patch
+- apiGroups:
+  - controlplane.ichor.maesh.dev
+  resources:
+  - taloshistories
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - update
+  - watch
+- apiGroups:
+  - controlplane.ichor.maesh.dev
+  resources:
+  - talosnodes
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
 - apiGroups:
   - events.k8s.io
   resources:

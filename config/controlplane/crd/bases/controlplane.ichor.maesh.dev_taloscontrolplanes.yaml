@@ -1591,6 +1591,133 @@ spec:
                 - retryCount
                 - time
                 type: object
+              nodeOperations:
+                description: nodeOperations summarizes the Cluster's TalosNodes.
+                minProperties: 1
+                properties:
+                  aftermath:
+                    description: aftermath is the part of the message that reports
+                      how far a failed change is undone.
+                    maxLength: 8192
+                    minLength: 1
+                    type: string
+                  caRotation:
+                    description: caRotation describes the phase of a running CA rotation.
+                    maxLength: 8192
+                    minLength: 1
+                    type: string
+                  endpointDown:
+                    description: endpointDown is why the control-plane endpoint does
+                      not serve.
+                    maxLength: 8192
+                    minLength: 1
+                    type: string
+                  hops:
+                    description: hops are the upgrades that remain of the upgrade
+                      path.
+                    items:
+                      description: UpgradeHop is one upgrade of an upgrade path. Exactly
+                        one field is set.
+                      minProperties: 1
+                      properties:
+                        kubernetes:
+                          description: kubernetes is a Kubernetes version.
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        talos:
+                          description: talos is a Talos version.
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                      type: object
+                    maxItems: 256
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  insistID:
+                    description: insistID is the ID to accept in order to keep a change
+                      that is taken back.
+                    maxLength: 128
+                    minLength: 1
+                    type: string
+                  leaderLease:
+                    description: leaderLease is NAMESPACE/NAME of the Lease that the
+                      manager renews while it runs.
+                    maxLength: 512
+                    minLength: 1
+                    type: string
+                  message:
+                    description: message tells what happens next, or what blocks it.
+                    maxLength: 32768
+                    minLength: 1
+                    type: string
+                  pathProblem:
+                    description: pathProblem is why the hops end before the desired
+                      versions.
+                    maxLength: 8192
+                    minLength: 1
+                    type: string
+                  reason:
+                    description: reason is that of the most urgent node.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                  settingsRevision:
+                    description: settingsRevision identifies the namespace's settings
+                      that the nodes were assessed against.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  takingBack:
+                    description: takingBack is true while a failed change is still
+                      to be taken back on a node.
+                    type: boolean
+                  talosVersion:
+                    description: talosVersion is the oldest Talos version that a node
+                      runs.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  total:
+                    description: total is the number of nodes.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                  unapplied:
+                    description: unapplied names the control-plane Machines with a
+                      config change that is impossible in place.
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  upToDate:
+                    description: upToDate is the number of nodes that have no work
+                      left.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                  warnings:
+                    description: warnings name known problems ahead, and what operations
+                      could not verify.
+                    items:
+                      maxLength: 8192
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  watchedUntil:
+                    description: watchedUntil is until when a failure takes the last
+                      config change back.
+                    format: date-time
+                    type: string
+                type: object
               nodes:
                 description: nodes summarizes the Talos version and the progress of
                   node operations.
