@@ -17,6 +17,9 @@ type Record struct {
 	ID   string `json:"id"`
 	Work Work   `json:"work"`
 
+	// Started is when the operation began. It is zero if an earlier release began it.
+	Started time.Time `json:"started,omitzero"`
+
 	Step  Step      `json:"step"`
 	Since time.Time `json:"since"`
 

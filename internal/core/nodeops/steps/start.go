@@ -116,7 +116,7 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 	}
 
 	s.Record = nodeops.Record{
-		ID: o.GrantedID, Work: work, Trial: trialOf(o, work),
+		ID: o.GrantedID, Work: work, Started: nodeops.Stamp(o.Now), Trial: trialOf(o, work),
 		Before: nodeops.Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
 	}
 	s.History.Postponed = nil
