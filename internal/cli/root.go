@@ -107,7 +107,12 @@ Secrets are never shown unless --show-secrets is given.`,
 		withDir(newDiffCommand(streams)),
 		withDir(newImagesCommand(streams)),
 	)
-	addGroup(command, "Watch a cluster", withDir(newPlanCommand(streams)), withDir(newUICommand(streams)), newStorageCommand(streams))
+	addGroup(command, "Watch a cluster",
+		withDir(newPlanCommand(streams)),
+		withDir(newHistoryCommand(streams)),
+		withDir(newUICommand(streams)),
+		newStorageCommand(streams),
+	)
 	addGroup(command, "Request an action", xslices.Map(remedyCommands, func(r remedyCommand) *cobra.Command { return withDir(r.command(streams)) })...)
 	addGroup(command, "Back up and restore", withDir(newEtcdCommand(streams)))
 	addGroup(command, "Move in or out",

@@ -41,6 +41,12 @@ type HistoryEntry struct {
 	// +kubebuilder:validation:MaxLength=253
 	NodeName string `json:"nodeName,omitempty"`
 
+	// hostName is the name of the Machine's TalosHost, if it has one.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	HostName string `json:"hostName,omitempty"`
+
 	// description tells what was done.
 	// +optional
 	// +kubebuilder:validation:MinLength=1

@@ -8,7 +8,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -22,29 +24,34 @@ const (
 	maxPages = 25
 )
 
-// List returns the entries of a Cluster, oldest first.
-func List(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) ([]controlplanev1.HistoryEntry, error) {
+// List returns the Timeline of a Cluster's pages and of the given Machines.
+func List(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, machines ...clusterv1.Machine) ([]controlplanev1.HistoryEntry, error) {
 	pages, err := readPages(ctx, reader, cluster)
-
-	var entries []controlplanev1.HistoryEntry
-	for i := range pages {
-		entries = append(entries, pages[i].Spec.Entries...)
+	if err != nil {
+		return nil, err
 	}
 
-	slices.SortStableFunc(entries, func(a, b controlplanev1.HistoryEntry) int { return a.StartTime.Compare(b.StartTime.Time) })
+	holders := make([]*clusterv1.Machine, len(machines))
+	for i := range machines {
+		holders[i] = &machines[i]
+	}
 
-	return entries, err
+	return Timeline(pages, holders...), nil
 }
 
-// Append records the entries whose IDs are new. If the client's cache is stale, it returns a conflict or an
-// already-exists error, and the caller must repeat the call.
+// Append records the entries whose IDs are new, and shortens their strings to fit. If the client's cache is stale, it
+// returns a conflict or an already-exists error, and the caller must repeat the call.
 func Append(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, entries ...controlplanev1.HistoryEntry) error {
 	pages, err := readPages(ctx, c, cluster)
 	if err != nil {
 		return err
 	}
 
-	for entries = unrecorded(pages, entries); len(entries) > 0; {
+	if len(pages) > 0 {
+		pages[len(pages)-1] = *pages[len(pages)-1].DeepCopy() // the only one that is changed
+	}
+
+	for entries = unrecorded(pages, xslices.Map(entries, clipped)); len(entries) > 0; {
 		if len(pages) == 0 || len(pages[len(pages)-1].Spec.Entries) >= pageSize {
 			pages = append(pages, pageAfter(cluster, pages))
 		}
@@ -68,20 +75,26 @@ func Append(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, en
 	return nil
 }
 
-// readPages returns a Cluster's pages, oldest first.
+// readPages returns a Cluster's pages, oldest first. They share their content with the cache.
 func readPages(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) ([]controlplanev1.TalosHistory, error) {
 	list := &controlplanev1.TalosHistoryList{}
-	if err := reader.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
+	ofCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
+
+	if err := reader.List(ctx, list, client.InNamespace(cluster.Namespace), ofCluster, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list the TalosHistories of Cluster %s: %w", cluster.Name, err)
 	}
 
-	slices.SortFunc(list.Items, func(a, b controlplanev1.TalosHistory) int { return cmp.Compare(a.Name, b.Name) })
-
-	return list.Items, nil
+	return oldestFirst(list.Items), nil
 }
 
+func oldestFirst(pages []controlplanev1.TalosHistory) []controlplanev1.TalosHistory {
+	return slices.SortedFunc(slices.Values(pages), func(a, b controlplanev1.TalosHistory) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// unrecorded returns the entries that the pages neither have nor have dropped.
 func unrecorded(pages []controlplanev1.TalosHistory, entries []controlplanev1.HistoryEntry) (fresh []controlplanev1.HistoryEntry) {
 	known := map[string]bool{}
+	dropped := horizon(pages)
 
 	for i := range pages {
 		for j := range pages[i].Spec.Entries {
@@ -90,13 +103,31 @@ func unrecorded(pages []controlplanev1.TalosHistory, entries []controlplanev1.Hi
 	}
 
 	for i := range entries {
-		if id := entries[i].ID; !known[id] {
+		if id := entries[i].ID; !known[id] && !EndOf(&entries[i]).Before(dropped) {
 			known[id] = true
 			fresh = append(fresh, entries[i])
 		}
 	}
 
 	return fresh
+}
+
+// horizon returns the time before which entries may have been dropped, or the zero time. That is the median of the
+// oldest page, which an entry that was recorded late or by a wrong clock does not move.
+func horizon(pages []controlplanev1.TalosHistory) time.Time {
+	if len(pages) < maxPages || len(pages[0].Spec.Entries) == 0 {
+		return time.Time{}
+	}
+
+	ends := xslices.Map(pages[0].Spec.Entries, func(entry controlplanev1.HistoryEntry) time.Time { return EndOf(&entry) })
+	slices.SortFunc(ends, time.Time.Compare)
+
+	return ends[len(ends)/2]
+}
+
+// EndOf returns when an entry has ended. One without a duration ends when it starts.
+func EndOf(entry *controlplanev1.HistoryEntry) time.Time {
+	return cmp.Or(entry.EndTime, entry.StartTime).Time
 }
 
 // pageAfter returns an empty page whose name sorts after those of pages.

@@ -4,6 +4,8 @@ package nodeops
 
 import (
 	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // History is what later operations need to know about earlier ones.
@@ -62,6 +64,9 @@ type History struct {
 
 	// Awaited are the workloads that operations have left unavailable. Each leaves the list once it is available or gone.
 	Awaited []Awaited `json:"awaited,omitempty"`
+
+	// Entries describe the last few operations, oldest first. The scheduler copies them to the Cluster's history.
+	Entries []controlplanev1.HistoryEntry `json:"entries,omitempty"`
 }
 
 // Retries is the number of consecutive attempts at the work with a key.

@@ -17,7 +17,7 @@ type Record struct {
 	ID   string `json:"id"`
 	Work Work   `json:"work"`
 
-	// Started is when the operation began. It is zero if an earlier release began it.
+	// Started is when the operation began. If an earlier release began it, that is zero until the next step.
 	Started time.Time `json:"started,omitzero"`
 
 	Step  Step      `json:"step"`
@@ -104,6 +104,9 @@ type Record struct {
 
 	// Hooks is set from before the first hook starts until the second has succeeded.
 	Hooks HookRecord `json:"hooks,omitzero"`
+
+	// Account is written by State.Accounted, and by no step.
+	Account Account `json:"account,omitzero"`
 }
 
 // WaitsUntil returns the step's deadline, which Longhorn's progress extends. It is zero without one, or if stuck.

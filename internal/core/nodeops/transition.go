@@ -139,18 +139,23 @@ func (s State) End() State {
 	return s
 }
 
-// OutcomeSucceeded is the outcome of work with which the node is healthy.
-const OutcomeSucceeded = "Succeeded"
+// Outcomes of work. It has succeeded only if the node is healthy with it.
+const (
+	OutcomeSucceeded = "Succeeded"
+	OutcomeReverted  = "Reverted"
+	OutcomeFailed    = "Failed"
+	OutcomePostponed = "Postponed"
+)
 
 // Outcome names the result of the work that has just ended.
 func (s State) Outcome(work Work) string {
 	switch {
 	case (work.TakesBack() || work.Purpose == PurposeUrgentRevert) && s.History.Postponed == nil:
-		return "Reverted"
+		return OutcomeReverted
 	case s.Failure.Goal == work.Goal:
-		return "Failed"
+		return OutcomeFailed
 	case s.History.Postponed != nil:
-		return "Postponed"
+		return OutcomePostponed
 	case s.History.Verified[work.Kind] == work.Signature:
 		return OutcomeSucceeded
 	default:

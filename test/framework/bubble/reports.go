@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -109,4 +110,9 @@ func (a *audit) checkWrite(object metav1.Object) {
 	if configMap, ok := object.(*corev1.ConfigMap); ok {
 		a.checkNoSecret("ConfigMap "+configMap.Name, configMap.Data)
 	}
+}
+
+// History returns the stored entries of the Cluster's history, oldest first.
+func (c *Cluster) History() []controlplanev1.HistoryEntry {
+	return nodeopstest.Must(history.List(c.Ctx, c.API, &clusterv1.Cluster{ObjectMeta: c.meta(ClusterName)}))
 }

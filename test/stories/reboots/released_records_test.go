@@ -126,6 +126,12 @@ func TestOperationsRecordedByAnEarlierReleaseResume(t *testing.T) {
 					c.Converge()
 					c.Expect(c.Node(machine).Boots()).To(Equal(1 + test.reboots))
 					c.Expect(c.Order()).To(ConsistOf(machine))
+
+					c.RunFor(bubble.Tick)
+					c.Expect(c.History()).To(ConsistOf(And(
+						HaveField("Machine", machine), HaveField("Result", BeElementOf("Succeeded", "Failed")),
+						HaveField("StartTime.Time", BeTemporally(">", bubble.CertificateTime)),
+					)))
 				})
 			})
 		}

@@ -81,6 +81,12 @@ spec:
                       description: endTime is when it ended.
                       format: date-time
                       type: string
+                    hostName:
+                      description: hostName is the name of the Machine's TalosHost,
+                        if it has one.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
                     id:
                       description: id is unique within the Cluster, so that nothing
                         is recorded twice.

@@ -67,8 +67,18 @@ func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, f
 	// A routine change that passed in try mode without a wait gets no event for its end either.
 	passedAtOnce := routine && result == nodeops.OutcomeSucceeded && before.Step == nodeops.StepTry && before.Healthy.Since.IsZero()
 	if !passedAtOnce {
-		event(corev1.EventTypeNormal, "OperationEnded", result+": "+before.Work.Summary)
+		event(corev1.EventTypeNormal, "OperationEnded", endMessage(&before.Work, next))
 	}
+}
+
+// endMessage reports the outcome of work. A postponement gets its cause, because no other event has that.
+func endMessage(work *nodeops.Work, next *nodeops.State) string {
+	result := next.Outcome(*work)
+	if result == nodeops.OutcomePostponed {
+		return result + ": " + work.Summary + ": " + next.History.Postponed.Message
+	}
+
+	return result + ": " + work.Summary
 }
 
 // announceWarnings calls warn for each failure, investigation, skipped check and warning that is new in next.

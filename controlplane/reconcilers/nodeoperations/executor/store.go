@@ -50,6 +50,7 @@ func (s *stateStore) save(ctx context.Context, seen *observation, next nodeops.S
 // the Machine has changed since it was read.
 func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.State) error {
 	next.Record.Timeout = seen.facts.TimeoutOf(next)
+	next = next.Accounted(&s.state, s.circumstances(seen))
 
 	changed := s.machine.DeepCopy()
 	changed.Annotations = map[string]string{}
@@ -74,11 +75,30 @@ func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.
 		return err
 	}
 
+	if next.Record.ID != s.state.Record.ID {
+		s.scope.Memory.SetDelay(s.machine.Name, nodeops.Delay{}) // the operation's account has it
+	}
+
 	announce(ctx, s.scope, s.machine, &seen.facts, &s.state, &next)
 	s.machine = changed
 	s.state = next
 
 	return nil
+}
+
+// circumstances returns what the operation's entry in the history needs to know about this write.
+func (s *stateStore) circumstances(seen *observation) *nodeops.Circumstances {
+	facts := &seen.facts
+	c := &nodeops.Circumstances{
+		Now: s.scope.Clock.Now(), Deleting: facts.Deleting, Node: &facts.Node, Assessment: &facts.Assessment,
+		RunningInputs: facts.RunningInputs, DesiredInputs: seen.poll.desiredInputs, Delay: s.scope.Memory.Delay(s.machine.Name),
+	}
+
+	if config := seen.poll.config; config != nil && updatesInPlace(s.scope, s.machine, config) {
+		c.ControlPlane = s.scope.TCP.Name
+	}
+
+	return c
 }
 
 // onceGuard returns the guard for a Talos call that must not be repeated. The call is made only after the next state has
@@ -145,18 +165,7 @@ func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosCont
 	case polled.Assessment.Drifted && tcp.NodeOperationsEnabled():
 		annotations[bootstrapv1.RunningInputsAnnotation] = "[]" // the node runs a config that Ichor did not apply
 	case polled.Assessment.InSync:
-		inputs := make([]bootstrapv1.RenderedInput, len(polled.Assessment.Inputs))
-
-		for i, source := range polled.Assessment.Inputs {
-			inputs[i] = bootstrapv1.RenderedInput{Kind: source.Kind, Name: source.Name, Layer: string(source.Layer)}
-
-			// The Cluster's generation is left out, or every pause would write to all Machines.
-			if generation, ok := polled.result.Generations[machineconfig.ObjectKey{Kind: source.Kind, Name: source.Name}]; ok && source.Kind != machineconfig.KindCluster {
-				inputs[i].Generation = &generation
-			}
-		}
-
-		encoded, err := json.Marshal(inputs)
+		encoded, err := json.Marshal(polled.desiredInputs())
 		if err != nil {
 			return err
 		}
@@ -167,6 +176,22 @@ func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosCont
 	}
 
 	return nil
+}
+
+// desiredInputs returns the objects that the desired config is rendered from.
+func (p *poll) desiredInputs() []bootstrapv1.RenderedInput {
+	inputs := make([]bootstrapv1.RenderedInput, len(p.Assessment.Inputs))
+
+	for i, source := range p.Assessment.Inputs {
+		inputs[i] = bootstrapv1.RenderedInput{Kind: source.Kind, Name: source.Name, Layer: string(source.Layer)}
+
+		// The Cluster's generation is left out, or every pause would write to all Machines.
+		if generation, ok := p.result.Generations[machineconfig.ObjectKey{Kind: source.Kind, Name: source.Name}]; ok && source.Kind != machineconfig.KindCluster {
+			inputs[i].Generation = &generation
+		}
+	}
+
+	return inputs
 }
 
 // annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's

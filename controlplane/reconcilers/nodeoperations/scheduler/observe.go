@@ -101,6 +101,8 @@ func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 		v.machineByName[v.allMachines[i].Name] = &v.allMachines[i]
 	}
 
+	s.remembered.collector.keepOnly(v.machineByName)
+
 	// Read the executors' results before connect computes the inputs' revision, so that no result is newer than that.
 	results := s.Memory.ResultsOf(v.machineByName)
 
@@ -214,6 +216,7 @@ func (v *clusterView) markManager(node string) {
 // entry can be released, and stale and wake if the result predates the current inputs or the last operation.
 func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
 	state, damage := s.Memory.StateOf(object)
+	s.remembered.collector.note(object, &state)
 
 	entry, leased := v.lease.Entries[object.Name]
 	if leased && entry.Operation == state.History.LastOperation {

@@ -73,6 +73,7 @@ func New(manager *scope.Manager, deps Dependencies, inputs *inputs.Reader, tasks
 // memory is what the scheduler remembers about a Cluster between reconciles, and does not share with the executors.
 type memory struct {
 	pass                *keptPass
+	collector           collector
 	published, nextPass time.Time
 	lastNoResponse      time.Time
 	managerNode         *string
@@ -114,6 +115,8 @@ func (r *Scheduler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 	stored, _ := r.memories.LoadOrStore(s.Key, &memory{})
 	remembered, _ := stored.(*memory)
 	pass := newPass(s, r.deps, remembered)
+
+	defer remembered.collector.store(ctx, s)
 
 	if wait := pass.continuePass(ctx); wait > 0 { // no full pass is needed yet
 		return ctrl.Result{RequeueAfter: wait}, nil
@@ -174,6 +177,7 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 
 	admissions, admitErr := s.admit(ctx, v)
+	noteDelays(s.Memory, admissions)
 
 	if s.mustYield(ctx, admissions) {
 		return poll, nil

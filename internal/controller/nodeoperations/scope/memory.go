@@ -44,6 +44,7 @@ type Memory struct {
 	results  map[string]Result
 	unjoined map[string]UnjoinedNode
 	states   map[string]decodedState
+	delays   map[string]nodeops.Delay
 	changes  Changes
 }
 
@@ -141,7 +142,7 @@ func (m *Memories) Of(cluster client.ObjectKey) *Memory {
 	if m.clusters[cluster] == nil {
 		m.clusters[cluster] = &Memory{
 			results: map[string]Result{}, unjoined: map[string]UnjoinedNode{}, states: map[string]decodedState{},
-			changes: Changes{Machines: sets.New[string]()}, RestartsFailing: map[nodeops.Workload]time.Time{},
+			delays: map[string]nodeops.Delay{}, changes: Changes{Machines: sets.New[string]()}, RestartsFailing: map[nodeops.Workload]time.Time{},
 		}
 	}
 
@@ -246,6 +247,22 @@ func (m *Memory) RememberUnjoined(machine string, node UnjoinedNode) {
 	m.unjoined[machine] = node
 }
 
+// Delay returns what SetDelay has stored for a Machine.
+func (m *Memory) Delay(machine string) nodeops.Delay {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	return m.delays[machine]
+}
+
+// SetDelay stores what has last blocked a Machine's next operation.
+func (m *Memory) SetDelay(machine string, delay nodeops.Delay) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	m.delays[machine] = delay
+}
+
 // ResultsOf returns a copy of the results of all existing Machines (machines), and forgets every other Machine.
 func (m *Memory) ResultsOf(machines map[string]*clusterv1.Machine) map[string]Result {
 	m.mu.Lock()
@@ -254,6 +271,7 @@ func (m *Memory) ResultsOf(machines map[string]*clusterv1.Machine) map[string]Re
 	maps.DeleteFunc(m.results, func(name string, _ Result) bool { return machines[name] == nil })
 	maps.DeleteFunc(m.unjoined, func(name string, _ UnjoinedNode) bool { return machines[name] == nil })
 	maps.DeleteFunc(m.states, func(name string, _ decodedState) bool { return machines[name] == nil })
+	maps.DeleteFunc(m.delays, func(name string, _ nodeops.Delay) bool { return machines[name] == nil })
 
 	return maps.Clone(m.results)
 }
