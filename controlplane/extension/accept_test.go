@@ -16,9 +16,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 // situation is a Cluster with one worker that is being upgraded to Kubernetes 1.36.
@@ -63,7 +63,7 @@ func (s *situation) extension(t *testing.T) *Extension {
 
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "w"}}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &s.tcp, &s.machine, config).Build()
-	g.Expect(disruption.WritePlan(t.Context(), c, cluster, schedule.Plan{Nodes: []schedule.Row{s.row}})).To(Succeed())
+	g.Expect(plantest.Store(t.Context(), c, cluster, schedule.Plan{Nodes: []schedule.Row{s.row}})).To(Succeed())
 
 	return &Extension{Client: c}
 }

@@ -26,12 +26,12 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 // Users of up have a folder instead of a management cluster, so every command that a message suggests must accept
@@ -129,6 +129,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	worker := machine("worker", "worker")
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}
 	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Name: "cp"}}
+	cluster.Spec.ControlPlaneRef.Name = tcp.Name
 	c := fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(cp, worker, cluster, tcp).Build()
 
 	var answer error
@@ -148,7 +149,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	}
 	get := func(object client.Object) error { return c.Get(ctx, client.ObjectKeyFromObject(object), object) }
 
-	g.Expect(disruption.WritePlan(ctx, c, cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "id"}})).To(Succeed())
+	g.Expect(plantest.Store(ctx, c, cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "id"}})).To(Succeed())
 	// retry, abort and reboot edit the worker's annotations. insist, enable-operations and rotate-ca edit the control
 	// plane's.
 	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),

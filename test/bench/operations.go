@@ -16,10 +16,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -108,7 +108,7 @@ func (o *operations) awaitPlan(ctx context.Context, done func(schedule.Summary) 
 	var summary schedule.Summary
 
 	err := wait.PollUntilContextTimeout(ctx, clusterPoll, operationsTimeout, true, func(ctx context.Context) (bool, error) {
-		latest, err := disruption.ReadSummary(ctx, o.Client, &clusterv1.Cluster{ObjectMeta: o.meta()})
+		latest, err := plantest.ReadSummary(ctx, o.Client, &clusterv1.Cluster{ObjectMeta: o.meta()})
 		if err == nil {
 			summary = latest
 		}

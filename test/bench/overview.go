@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -87,15 +87,22 @@ func measureOverview(ctx context.Context, world *scale.World, _ sizes) ([]result
 func storeCluster(ctx context.Context, c client.Client, namespace string) error {
 	meta := metav1.ObjectMeta{Namespace: namespace, Name: "c"}
 
-	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: meta}
+	cluster := &clusterv1.Cluster{ObjectMeta: meta}
+	tcp := newControlPlane(cluster)
+
+	return errors.Join(c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}), c.Create(ctx, tcp), c.Create(ctx, cluster),
+		plantest.Store(ctx, c, cluster, (&uiFleet{nodes: overviewNodes}).plan()))
+}
+
+// newControlPlane returns a TalosControlPlane that only holds the summary of a plan, and makes the Cluster refer to it.
+func newControlPlane(cluster *clusterv1.Cluster) *controlplanev1.TalosControlPlane {
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Namespace: cluster.Namespace, Name: cluster.Name}}
 	tcp.Spec.Version = "v1.36.1"
 	tcp.Spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{APIGroup: "example.com", Kind: "MachineTemplate", Name: "c"}
 
-	cluster := &clusterv1.Cluster{ObjectMeta: meta}
-	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
+	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: tcp.Name}
 
-	return errors.Join(c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}), c.Create(ctx, tcp), c.Create(ctx, cluster),
-		disruption.WritePlan(ctx, c, cluster, (&uiFleet{nodes: overviewNodes}).plan()))
+	return tcp
 }
 
 func timeOverview(ctx context.Context, program, kubeconfig string, clusters int) (time.Duration, error) {

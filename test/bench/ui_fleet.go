@@ -22,11 +22,11 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
@@ -60,7 +60,9 @@ func (f *uiFleet) start(ctx context.Context) (err error) {
 	}
 
 	crds, err := harness.ReadCRDs(filepath.Join(root, "config/infrastructure/crd/bases"))
-	if err := errors.Join(err, f.InstallCRDs(ctx, crds...)); err != nil {
+	controlPlaneCRDs, readErr := harness.ReadCRDs(filepath.Join(root, "config/controlplane/crd/bases"))
+
+	if err := errors.Join(err, readErr, f.InstallCRDs(ctx, append(crds, controlPlaneCRDs...)...)); err != nil {
 		return err
 	}
 
@@ -77,7 +79,12 @@ func (f *uiFleet) start(ctx context.Context) (err error) {
 		return err
 	}
 
-	return errors.Join(disruption.WritePlan(ctx, f.client, fleet.Cluster, f.plan()), f.addLonghorn(ctx))
+	before := fleet.Cluster.DeepCopy()
+	if err := errors.Join(f.client.Create(ctx, newControlPlane(fleet.Cluster)), f.client.Patch(ctx, fleet.Cluster, client.MergeFrom(before))); err != nil {
+		return err
+	}
+
+	return errors.Join(plantest.Store(ctx, f.client, fleet.Cluster, f.plan()), f.addLonghorn(ctx))
 }
 
 // addNode creates a Machine with the conditions of a running one, its TalosConfig, its TalosHost and an event.

@@ -44,7 +44,8 @@ const (
 	// DeletingCondition is true while the control plane is being deleted.
 	DeletingCondition = clusterv1.DeletingCondition
 
-	// NodeOperationsCondition reports on upgrades, config changes and reboots.
+	// NodeOperationsCondition reports on upgrades, config changes and reboots. A Machine has it, as false, while its
+	// operation is running, blocked or failed.
 	NodeOperationsCondition = "NodeOperations"
 )
 

@@ -136,6 +136,9 @@ const (
 	// OperationQueuedReason means that other nodes go first.
 	OperationQueuedReason = "OperationQueued"
 
+	// AwaitingRolloutReason means that the node needs no operation, but a rollout has yet to replace or update its Machine.
+	AwaitingRolloutReason = "AwaitingRollout"
+
 	// OutsideWindowReason means that no maintenance window is open.
 	OutsideWindowReason = "OutsideWindow"
 

@@ -4,6 +4,15 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+// The conditions of a TalosNode. Both are Unknown while Ichor cannot assess the node, and while the Cluster is paused.
+const (
+	// TalosNodeUpToDateCondition is true when the node has no work left, and its Machine awaits no rollout.
+	TalosNodeUpToDateCondition = "UpToDate"
+
+	// TalosNodeHealthyCondition is true when the node responds, is ready and is under no pressure.
+	TalosNodeHealthyCondition = "Healthy"
+)
+
 // TalosNodeSpec holds your requests for a node. Each new value of a field is one request.
 // +kubebuilder:validation:MinProperties=0
 type TalosNodeSpec struct {
@@ -172,6 +181,18 @@ type NodeOperation struct {
 	// +optional
 	Deadline metav1.Time `json:"deadline,omitempty,omitzero"`
 
+	// cause is why Cluster API or the control plane deletes the Machine.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	Cause string `json:"cause,omitempty"`
+
+	// blockedBy is the last obstacle that the deletion of the Machine has met.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	BlockedBy string `json:"blockedBy,omitempty"`
+
 	// failure is why the operation has failed.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
@@ -229,6 +250,7 @@ func (n *TalosNode) SetConditions(conditions []metav1.Condition) { n.Status.Cond
 // +kubebuilder:printcolumn:name="Node",type="string",priority=1,JSONPath=".status.nodeName",description="Name of the Node"
 // +kubebuilder:printcolumn:name="Talos",type="string",JSONPath=".status.running.talos",description="Running Talos version"
 // +kubebuilder:printcolumn:name="Kubernetes",type="string",priority=1,JSONPath=".status.running.kubernetes",description="Running kubelet version"
+// +kubebuilder:printcolumn:name="Healthy",type="string",JSONPath=".status.conditions[?(@.type=='Healthy')].status",description="Whether the node responds and is ready"
 // +kubebuilder:printcolumn:name="State",type="string",JSONPath=".status.state",description="Whether the situation ends without you"
 // +kubebuilder:printcolumn:name="Reason",type="string",JSONPath=".status.reason",description="What happens, or what blocks it"
 // +kubebuilder:printcolumn:name="Step",type="string",JSONPath=".status.operation.step",description="Running step"

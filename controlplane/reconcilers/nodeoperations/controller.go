@@ -122,7 +122,7 @@ func machineChanged(e event.UpdateEvent) bool {
 	after, afterOK := e.ObjectNew.(*clusterv1.Machine)
 
 	return !beforeOK || !afterOK || !sameSpecAndMetadata(before, after) || !sameNode(before, after) ||
-		scheduler.DeletionBlocker(before) != scheduler.DeletionBlocker(after)
+		scheduler.DeletionBlocker(before) != scheduler.DeletionBlocker(after) || scheduler.AwaitsRollout(before) != scheduler.AwaitsRollout(after)
 }
 
 func sameSpecAndMetadata(a, b *clusterv1.Machine) bool {

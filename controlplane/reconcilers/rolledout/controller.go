@@ -14,7 +14,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -30,7 +29,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
@@ -63,15 +61,10 @@ type setting struct {
 	target bootstrapv1.ClusterTargeting
 }
 
-// SetupWithManager adds the reconciler to the manager. The watched ConfigMaps include the plans.
+// SetupWithManager adds the reconciler to the manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
 	namespace := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, changed client.Object) []ctrl.Request {
 		return []ctrl.Request{{NamespacedName: client.ObjectKey{Name: changed.GetNamespace()}}}
-	})
-
-	// Ignore the disruption lease: a rollout writes it often, and each reconcile reads all TalosConfigs.
-	notLease := predicate.NewPredicateFuncs(func(o client.Object) bool {
-		return o.GetName() != disruption.Name(o.GetLabels()[clusterv1.ClusterNameLabel])
 	})
 
 	return ctrl.NewControllerManagedBy(mgr).Named("rolledout").WithOptions(retry.Within(time.Minute, mgr, options)).
@@ -80,7 +73,6 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		Watches(&bootstrapv1.TalosStorage{}, namespace).
 		Watches(&controlplanev1.TalosControlPlane{}, namespace).
 		Watches(&clusterv1.Cluster{}, namespace, builder.WithPredicates(predicate.Funcs{UpdateFunc: rolledOutChanged})).
-		Watches(&corev1.ConfigMap{}, namespace, builder.WithPredicates(notLease)).
 		Complete(r)
 }
 
@@ -202,12 +194,7 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 			continue
 		}
 
-		plan, err := disruption.ReadSummary(ctx, r.Client, cluster)
-		if err != nil {
-			return nil, err
-		}
-
-		found[cluster.Name] = progress{cluster, reasonOf(cluster, tcp, plan, revision), map[string]bool{}}
+		found[cluster.Name] = progress{cluster, reasonOf(cluster, tcp, revision), map[string]bool{}}
 	}
 
 	for i := range configs.Items {
@@ -224,7 +211,9 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 // reasonOf returns the RolledOut reason for a cluster. It is RolloutPendingReason while the control plane or Cluster
 // still reports the previous rollout as finished. That state must end by itself, because Argo CD's next sync wave waits
 // for it, so a paused cluster is never pending.
-func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, plan schedule.Summary, revision string) string {
+func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, revision string) string {
+	plan := schedule.SummaryOf(tcp)
+
 	reason := controlplanev1.RolloutInProgressReason
 	if plan.Settings == revision {
 		reason = controlplane.RolledOut(plan.Reason, "").Reason

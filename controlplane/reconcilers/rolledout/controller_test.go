@@ -18,7 +18,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -79,7 +78,8 @@ func TestSettingFollowsTheRolloutOfItsGeneration(t *testing.T) {
 				revision, _, err := r.Inputs.Revision(ctx, "team")
 				plan := schedule.Plan{Summary: schedule.Summary{Reason: planned, Settings: revision}}
 				conditions.Set(tcp, controlplane.RolledOut(reported, ""))
-				g.Expect(errors.Join(err, disruption.WritePlan(ctx, c, cluster, plan), c.Update(ctx, tcp))).To(Succeed())
+				tcp.Status.NodeOperations = plan.Status()
+				g.Expect(errors.Join(err, c.Update(ctx, tcp))).To(Succeed())
 			}
 
 			g.Expect(reasonOf(edited)).To(Equal(done), "before the Cluster exists")

@@ -14,7 +14,6 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/admission"
@@ -37,14 +36,12 @@ func (r actor) activate(ctx context.Context, seen *observation) error {
 }
 
 // observeNodeOperations reads the scheduler's summary, and what may block a new control-plane Machine.
-func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
+func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil {
 		return nil
 	}
 
-	if seen.operations, err = disruption.ReadSummary(ctx, r.Client, seen.cluster); err != nil {
-		return err
-	}
+	seen.operations = schedule.SummaryOf(seen.controlPlane)
 
 	// If a Machine's config change cannot be applied in place, the fallback of the InPlace strategy must handle it.
 	for i := range seen.snapshot.Machines {
@@ -131,7 +128,10 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 	// If a replacement only waits for its maintenance window, report the nodes instead, unless they only wait too.
 	controlPlaneIdle = controlPlaneIdle || (reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait)
 
-	if condition.Status != metav1.ConditionFalse || (!controlPlaneIdle && !explainedByOperation) {
+	// The control plane knows better than the scheduler what its own rollout waits for.
+	ownRollout := condition.Reason == controlplanev1.AwaitingRolloutReason && decision.Reason != controlplanev1.PlanUpToDateReason
+
+	if condition.Status != metav1.ConditionFalse || ownRollout || (!controlPlaneIdle && !explainedByOperation) {
 		return decision
 	}
 

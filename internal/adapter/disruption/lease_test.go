@@ -29,9 +29,9 @@ func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 		before, after *corev1.ConfigMap
 		want          []string
 	}{
-		"updated lease": {version(Name("c"), before), version(Name("c"), after), []string{"added", "replaced"}},
-		"created lease": {&corev1.ConfigMap{}, version(Name("c"), after), []string{"added", "kept", "replaced"}},
-		"plan":          {version(PlanName("c"), before), version(PlanName("c"), after), nil},
+		"updated lease":     {version(Name("c"), before), version(Name("c"), after), []string{"added", "replaced"}},
+		"created lease":     {&corev1.ConfigMap{}, version(Name("c"), after), []string{"added", "kept", "replaced"}},
+		"another ConfigMap": {version("c-other", before), version("c-other", after), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.EqualIn(t, name, test.want, slices.Sorted(slices.Values(Granted(test.before, test.after))))

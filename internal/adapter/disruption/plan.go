@@ -3,106 +3,96 @@
 package disruption
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// The keys of the plan ConfigMap. The rows are compressed, so that those of several thousand nodes fit.
-const (
-	summaryKey  = "summary.json"
-	nodesKey    = "nodes.json.gz"
-	settingsKey = "settings"
-	leaderKey   = "leader"
-)
+// ListNodes returns the TalosNodes of a Cluster. They may be a cache's own objects, and must not be modified.
+func ListNodes(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) ([]controlplanev1.TalosNode, error) {
+	list := &controlplanev1.TalosNodeList{}
+	ofCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
 
-// PlanName returns the name of the ConfigMap in which the scheduler publishes a Cluster's plan. It is a report: the
-// scheduler rebuilds it from the Machines and their nodes.
-func PlanName(cluster string) string { return cluster + "-node-plan" }
-
-func getPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*corev1.ConfigMap, error) {
-	return getConfigMap(ctx, reader, cluster, PlanName(cluster.Name))
-}
-
-// getConfigMap reads one of the Cluster's ConfigMaps. If it does not exist, it returns an empty one that Save creates.
-func getConfigMap(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, name string) (*corev1.ConfigMap, error) {
-	object := NewConfigMap(cluster, name)
-	if err := reader.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("read ConfigMap %s: %w", object.Name, err)
+	if err := reader.List(ctx, list, client.InNamespace(cluster.Namespace), ofCluster, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list the TalosNodes of Cluster %s: %w", cluster.Name, err)
 	}
 
-	return object, nil
+	return list.Items, nil
 }
 
-// ReadSummary returns the summary of a Cluster's plan. It is empty until a valid plan has been published.
+// readControlPlane returns an empty TalosControlPlane if the Cluster has none.
+func readControlPlane(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
+	tcp := &controlplanev1.TalosControlPlane{}
+	name := cluster.Spec.ControlPlaneRef.Name
+
+	if name == "" {
+		return tcp, nil
+	}
+
+	if err := reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: name}, tcp); client.IgnoreNotFound(err) != nil {
+		return tcp, fmt.Errorf("read TalosControlPlane %s: %w", name, err)
+	}
+
+	return tcp, nil
+}
+
+// ReadSummary returns the summary of a Cluster's plan. It is empty until one has been published.
 func ReadSummary(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (schedule.Summary, error) {
-	object, err := getPlan(ctx, reader, cluster)
-	if err != nil {
-		return schedule.Summary{}, err
-	}
+	tcp, err := readControlPlane(ctx, reader, cluster)
 
-	return summaryOf(object), nil
-}
-
-func summaryOf(object *corev1.ConfigMap) schedule.Summary {
-	summary := schedule.Summary{Settings: object.Data[settingsKey], Leader: object.Data[leaderKey]}
-	if json.Unmarshal([]byte(object.Data[summaryKey]), &summary) != nil {
-		return schedule.Summary{}
-	}
-
-	return summary
+	return schedule.SummaryOf(tcp), err
 }
 
 // ReadPlan returns a Cluster's plan. It is empty until one has been published.
 func ReadPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (schedule.Plan, error) {
-	plan := schedule.Plan{Nodes: []schedule.Row{}}
-
-	object, err := getPlan(ctx, reader, cluster)
-	if err != nil || object.ResourceVersion == "" {
-		return plan, err
-	}
-
-	plan.Summary = summaryOf(object)
-
-	rows, err := gzip.NewReader(bytes.NewReader(object.BinaryData[nodesKey]))
-	if err == nil {
-		err = json.NewDecoder(rows).Decode(&plan.Nodes)
-	}
-
+	tcp, err := readControlPlane(ctx, reader, cluster)
 	if err != nil {
-		return plan, fmt.Errorf("decode ConfigMap %s: %w", object.Name, err)
+		return schedule.Plan{Nodes: []schedule.Row{}}, err
 	}
 
-	return plan, nil
+	return PlanOf(ctx, reader, cluster, tcp)
 }
 
-// WritePlan publishes a plan.
-func WritePlan(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, plan schedule.Plan) error {
-	object, err := getPlan(ctx, c, cluster)
-	if err != nil {
+// PlanOf is ReadPlan for a TalosControlPlane that has just been read. The scheduler writes the summary after the
+// TalosNodes, and removing it withdraws the plan.
+func PlanOf(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (schedule.Plan, error) {
+	plan := schedule.Plan{Summary: schedule.SummaryOf(tcp), Nodes: []schedule.Row{}}
+	if tcp.Status.NodeOperations.Reason == "" {
+		return plan, nil
+	}
+
+	nodes, err := ListNodes(ctx, reader, cluster)
+	plan.Nodes = schedule.RowsOf(nodes)
+
+	return plan, err
+}
+
+// WriteSummary publishes the summary of a plan. It returns a conflict error if tcp has changed since it was read.
+func WriteSummary(ctx context.Context, c client.StatusClient, tcp *controlplanev1.TalosControlPlane, summary schedule.Summary) error {
+	changed := tcp.DeepCopy()
+	changed.Status.NodeOperations = summary.Status()
+
+	if err := c.Status().Patch(ctx, changed, client.MergeFromWithOptions(tcp, client.MergeFromWithOptimisticLock{})); err != nil {
+		return fmt.Errorf("write the status of TalosControlPlane %s: %w", tcp.Name, err)
+	}
+
+	return nil
+}
+
+// WithdrawPlan removes the summary of a Cluster's plan, so that no reader sees a plan until the next is published.
+func WithdrawPlan(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) error {
+	tcp, err := readControlPlane(ctx, c, cluster)
+	if err != nil || tcp.Status.NodeOperations.Reason == "" {
 		return err
 	}
 
-	var rows bytes.Buffer
+	changed := tcp.DeepCopy()
+	changed.Status.NodeOperations = controlplanev1.NodeOperationsStatus{}
 
-	compressor := gzip.NewWriter(&rows)
-	summary, err := json.Marshal(plan.Summary)
-
-	if err := errors.Join(err, json.NewEncoder(compressor).Encode(plan.Nodes), compressor.Close()); err != nil {
-		return fmt.Errorf("encode the plan: %w", err)
-	}
-
-	object.Data = map[string]string{summaryKey: string(summary), settingsKey: plan.Settings, leaderKey: plan.Leader}
-	object.BinaryData = map[string][]byte{nodesKey: rows.Bytes()}
-
-	return Save(ctx, c, object)
+	return c.Status().Patch(ctx, changed, client.MergeFrom(tcp))
 }

@@ -48,8 +48,8 @@ type Machine struct {
 	// Deletion is what a deleted Machine waits for, or why Cluster API may not delete the Machine yet.
 	Deletion Blocker
 
-	// AwaitsReplacement is true if a rollout of the control plane is to replace the Machine.
-	AwaitsReplacement bool
+	// AwaitsRollout is true if the control plane or a MachineDeployment has yet to replace or update the Machine.
+	AwaitsRollout bool
 
 	// Unavailable is true if the Node is missing, not ready or about to be deleted.
 	Unavailable bool

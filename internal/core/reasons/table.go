@@ -117,6 +117,7 @@ var table = map[string]Row{
 	// Node operations.
 	controlplanev1.PlanOperationRunningReason:   {Class: Progress, Urgency: 2},
 	controlplanev1.OperationQueuedReason:        {Class: Wait, Urgency: -2, Expected: true, Secondary: true},
+	controlplanev1.AwaitingRolloutReason:        {Class: Wait, Urgency: -3, Expected: true, Secondary: true},
 	controlplanev1.CARotationInProgressReason:   {Class: Progress, Secondary: true},
 	controlplanev1.NodeOperationsDisabledReason: {Class: NeedsUser, Expected: true},
 	controlplanev1.PlanOnlyReason:               {Class: NeedsUser, Expected: true},

@@ -31,6 +31,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -244,7 +245,7 @@ func (c *cluster) lease(g Gomega) map[string]disruption.Entry {
 }
 
 func (c *cluster) plan(g Gomega) schedule.Plan {
-	plan, err := disruption.ReadPlan(c.t.Context(), c.client, c.object)
+	plan, err := plantest.Read(c.t.Context(), c.client, c.object)
 	g.Expect(err).NotTo(HaveOccurred())
 
 	return plan

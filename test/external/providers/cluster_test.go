@@ -27,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/test/framework/harness"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/factorysim"
@@ -295,7 +296,7 @@ func (c *cluster) converged() {
 		}
 
 		object := scenario.Get(c, scenario.Cluster, &clusterv1.Cluster{})
-		g.Expect(disruption.ReadPlan(c.Ctx, c.Client, object)).To(HaveField("UpToDate", count))
+		g.Expect(plantest.Read(c.Ctx, c.Client, object)).To(HaveField("UpToDate", count))
 		g.Expect(disruption.Read(c.Ctx, c.Client, object)).To(HaveField("Entries", BeEmpty()))
 		g.Expect(conditions.IsTrue(object, clusterv1.ClusterAvailableCondition)).To(BeTrue(), scenario.Describe(object))
 		c.volumesAreWhole(g)

@@ -27,9 +27,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -125,7 +125,7 @@ func (r *run) logPlans() (stop func()) {
 
 	logger.Go(func() {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
-			if summary, err := disruption.ReadSummary(ctx, r.Client, r.Cluster()); err == nil && summary.Message != last {
+			if summary, err := plantest.ReadSummary(ctx, r.Client, r.Cluster()); err == nil && summary.Message != last {
 				last = summary.Message
 				r.T.Logf("%v %s: %s", since(started), summary.Reason, summary.Message)
 			}

@@ -38,6 +38,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -391,7 +392,7 @@ func stateOf(machine *clusterv1.Machine) nodeops.State {
 
 // Plan reads the published plan.
 func (c *Cluster) Plan() schedule.Plan {
-	return nodeopstest.Must(disruption.ReadPlan(c.Ctx, c.API, &clusterv1.Cluster{ObjectMeta: c.meta(ClusterName)}))
+	return nodeopstest.Must(plantest.Read(c.Ctx, c.API, &clusterv1.Cluster{ObjectMeta: c.meta(ClusterName)}))
 }
 
 func (c *Cluster) lease() *disruption.Lease {

@@ -186,6 +186,12 @@ func (c *Cluster) StartManager() {
 
 			return api.Update(ctx, object, options...)
 		},
+		SubResourcePatch: func(ctx context.Context, api client.Client, _ string, object client.Object, patch client.Patch, options ...client.SubResourcePatchOption) error {
+			c.writes.Add(1)
+			c.Audit.checkWrite(object)
+
+			return api.Status().Patch(ctx, object, patch, options...)
+		},
 	})
 
 	api := c.withDelayedWrites(audited)

@@ -103,12 +103,17 @@ func (a *audit) checkNoSecret(place string, content any) {
 	a.Never(len(origins) > 0, "%s has the secret values of %v", place, origins)
 }
 
-// checkWrite searches the annotations of an object, and the data of the ConfigMaps that hold the plan and the lease.
+// checkWrite searches the annotations of an object, the data of a ConfigMap, and the statuses that hold the plan.
 func (a *audit) checkWrite(object metav1.Object) {
 	a.checkNoSecret("an annotation of "+object.GetName(), object.GetAnnotations())
 
-	if configMap, ok := object.(*corev1.ConfigMap); ok {
-		a.checkNoSecret("ConfigMap "+configMap.Name, configMap.Data)
+	switch object := object.(type) {
+	case *corev1.ConfigMap:
+		a.checkNoSecret("ConfigMap "+object.Name, object.Data)
+	case *controlplanev1.TalosNode:
+		a.checkNoSecret("TalosNode "+object.Name, object.Status)
+	case *controlplanev1.TalosControlPlane:
+		a.checkNoSecret("TalosControlPlane "+object.Name, object.Status)
 	}
 }
 

@@ -69,7 +69,8 @@ type Fixture struct {
 
 // New returns the Fixture of an idle worker named w1, in an empty management cluster.
 func New() *Fixture {
-	api := fake.NewClientBuilder().WithScheme(Scheme).WithRESTMapper(meta.NewDefaultRESTMapper(nil)).Build()
+	api := fake.NewClientBuilder().WithScheme(Scheme).WithRESTMapper(meta.NewDefaultRESTMapper(nil)).
+		WithStatusSubresource(&controlplanev1.TalosControlPlane{}, &controlplanev1.TalosNode{}).Build()
 	manager := &scope.Manager{
 		Client: api, APIReader: api, Recorder: events.NewFakeRecorder(10), Clock: clocktesting.NewFakePassiveClock(Now),
 		HealthInterval: time.Minute, PollInterval: 8 * time.Second, OperationTiming: nodeops.DefaultTiming(),

@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/management"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -159,7 +160,7 @@ func (s *Site) Cluster() *clusterv1.Cluster {
 
 // Summary reads the summary of the node operations.
 func (s *Site) Summary(g Gomega) schedule.Summary {
-	summary, err := disruption.ReadSummary(s.Ctx, s.Client, s.Cluster())
+	summary, err := plantest.ReadSummary(s.Ctx, s.Client, s.Cluster())
 	g.Expect(err).NotTo(HaveOccurred())
 
 	return summary

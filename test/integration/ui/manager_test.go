@@ -15,9 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/webui"
 )
 
@@ -47,7 +47,7 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	w.Expect(w.Client.Create(w.Ctx, cluster)).To(Succeed())
 
 	publish := func(unhealthy string) {
-		w.Expect(disruption.WritePlan(w.Ctx, w.Client, cluster, schedule.Plan{
+		w.Expect(plantest.Store(w.Ctx, w.Client, cluster, schedule.Plan{
 			Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason, Message: "All nodes are up to date", Leader: lease.Namespace + "/" + name},
 			Nodes:   []schedule.Row{{Machine: "worker", Blocker: nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: unhealthy}}},
 		})).To(Succeed())

@@ -137,7 +137,7 @@ func TestFailingSnapshotHoldsTheUpgradeButNeitherARepairNorScaling(t *testing.T)
 	c.Plans(controlplanev1.PlanSnapshotBeforeRolloutReason, "403")
 
 	c.Step("the plan does not call the nodes up to date", func() {
-		c.Eventually(c.run).WithArguments("plan").Should(And(ContainSubstring("until the control plane has replaced"), Not(ContainSubstring("All nodes are up to date"))))
+		c.Eventually(c.run).WithArguments("plan").Should(And(ContainSubstring("until a rollout has replaced or updated"), Not(ContainSubstring("All nodes are up to date"))))
 	})
 	c.Step("the workers scale", func() {
 		c.scaleDeployment(2)

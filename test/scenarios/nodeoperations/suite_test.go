@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/builder"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -213,7 +214,7 @@ func (c *cluster) cordoned(machine string) bool {
 }
 
 func (c *cluster) plan() schedule.Plan {
-	plan, err := disruption.ReadPlan(c.Ctx, c.Client, c.object())
+	plan, err := plantest.Read(c.Ctx, c.Client, c.object())
 	c.Expect(err).NotTo(HaveOccurred())
 
 	return plan

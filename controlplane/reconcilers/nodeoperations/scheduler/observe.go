@@ -228,7 +228,7 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 		Name: object.Name, NodeName: s.NodeName(object), Created: object.CreationTimestamp.Time,
 		ControlPlane: util.IsControlPlaneMachine(object), Deleting: !object.DeletionTimestamp.IsZero(), Leased: leased || state.Running(),
 		Settings: nodeops.SettingsFor(s.TCP, object), State: state, Assessment: last.Assessment, Deletion: DeletionBlocker(object),
-		AwaitsReplacement: awaitsReplacement(s.TCP, object),
+		AwaitsRollout: AwaitsRollout(object),
 	}
 
 	hasNode := object.Status.NodeRef.IsDefined()
@@ -282,6 +282,11 @@ func awaitsReplacement(tcp *controlplanev1.TalosControlPlane, m *clusterv1.Machi
 	waitsForUpgradePath := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
 
 	return replaces && conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForUpgradePath
+}
+
+// AwaitsRollout reports whether a Machine differs from what its control plane or its MachineDeployment specifies.
+func AwaitsRollout(m *clusterv1.Machine) bool {
+	return conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == clusterv1.MachineNotUpToDateReason
 }
 
 // checkSkew returns a blocker if a Machine's Kubernetes upgrade would violate the version skew policy. It compares a

@@ -4,13 +4,15 @@ package scheduler
 
 import (
 	"context"
-	"reflect"
+	"errors"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
@@ -19,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
@@ -60,7 +63,7 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 		return err
 	}
 
-	plan = plan.WithPath(&s.Path, v.Machines, v.unblocked.Waits)
+	plan = plan.WithRollouts(&v.Input).WithPath(&s.Path, v.Machines, v.unblocked.Waits)
 	plan.Warnings = slices.Concat(plan.Warnings, v.unblocked.Warnings, s.unprotectedData(ctx))
 	plan.Settings = s.SettingsRevision
 
@@ -77,7 +80,7 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 		plan.Message += ". Node operations do not cover " + prose.Names(uncovered)
 	}
 
-	return s.publish(ctx, plan)
+	return s.publish(ctx, v, plan)
 }
 
 // untilPublishing returns how long until a plan with that many rows may be written again. Larger plans wait longer.
@@ -85,18 +88,13 @@ func (s reporter) untilPublishing(rows int) time.Duration {
 	return max(publishInterval, time.Duration(rows)*publishPerNode) - s.Clock.Since(s.remembered.published)
 }
 
-// publish writes the plan if it has changed. A new reason is written at once, and other changes at a limited rate.
-func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
+// publish writes what has changed in the plan. A new reason is written at once, and other changes at a limited rate.
+func (s reporter) publish(ctx context.Context, v *clusterView, plan schedule.Plan) error {
 	plan = plan.ForCluster(s.Key.Namespace, s.Key.Name)
 	plan.Leader = s.leaderLease
-	plan.Message = prose.Message(plan.Message)
 
-	summary, err := disruption.ReadSummary(ctx, s.Client, s.Cluster)
-	if err != nil {
-		return err
-	}
-
-	if wait := s.untilPublishing(len(plan.Nodes)); wait > 0 && summary.Reason == plan.Reason {
+	sameReason := s.TCP.Status.NodeOperations.Reason == plan.Reason
+	if wait := s.untilPublishing(len(plan.Nodes)); wait > 0 && sameReason && !s.remembered.unpublished {
 		s.WakeScheduler(wait)
 
 		return nil
@@ -104,40 +102,71 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 
 	setNodesGauge(s.Key, plan)
 
-	if reflect.DeepEqual(summary, plan.Summary) && s.isPublished(ctx, plan) {
-		return nil
+	return errors.Join(s.publishNodes(ctx, v, plan.Nodes), s.publishSummary(ctx, plan.Summary))
+}
+
+// publishNodes writes the TalosNodes and the Machines' conditions, or as many as one pass may.
+func (s reporter) publishNodes(ctx context.Context, v *clusterView, rows []schedule.Row) error {
+	s.remembered.unpublished = false
+
+	writes, err := nodeWriter{s.Scope}.writesFor(ctx, v, rows)
+	if len(writes) == 0 {
+		return err
 	}
 
-	if err := disruption.WritePlan(ctx, s.Client, s.Cluster, plan); err != nil {
+	rollingOut := v.queue != nil
+	limit := writesPerPass
+
+	if rollingOut {
+		limit = writesDuringRollout
+	}
+
+	unfinished, err := perform(ctx, writes, limit)
+	s.remembered.published = s.Clock.Now()
+
+	if unfinished && err == nil && !rollingOut {
+		s.remembered.unpublished = true
+		s.WakeScheduler(scope.BatchDelay)
+	}
+
+	return err
+}
+
+// publishSummary reads the TalosControlPlane again, because its own controller may have written it during this pass.
+func (s reporter) publishSummary(ctx context.Context, summary schedule.Summary) error {
+	tcp, err := objects.Find[controlplanev1.TalosControlPlane](ctx, s.Client, s.Key.Namespace, s.TCP.Name)
+	if tcp == nil || equality.Semantic.DeepEqual(tcp.Status.NodeOperations, summary.Status()) {
+		return err
+	}
+
+	if err := disruption.WriteSummary(ctx, s.Client, tcp, summary); err != nil {
 		return err
 	}
 
 	s.remembered.published = s.Clock.Now()
 
 	// Routine reasons get no event here, because the executor reports progress in events of the Machines.
-	if row := reasons.Of(plan.Reason); !row.Routine() && summary.Message != plan.Message {
-		s.Event(s.TCP, row.EventType(), plan.Reason, "Schedule", plan.Message)
+	if row := reasons.Of(summary.Reason); !row.Routine() && tcp.Status.NodeOperations.Message != prose.Message(summary.Message) {
+		s.Event(s.TCP, row.EventType(), summary.Reason, "Schedule", summary.Message)
 	}
 
 	return nil
 }
 
-// reportProblem publishes why no node can be assessed. The metric still counts the nodes, so that an alert can fire.
+// reportProblem publishes why no node can be assessed.
 func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
-	err := s.publish(ctx, schedule.Plan{Nodes: []schedule.Row{}, Summary: schedule.Summary{
-		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
-	}})
+	unknown := nodeops.Blocked(controlplanev1.NodesUnknownReason, "Cannot assess the nodes: %v", v.problem)
+	plan := schedule.Plan{Summary: schedule.Summary{Reason: unknown.Reason, Message: unknown.Message}}
 
-	countNodes(s.Key, "", controlplanev1.NodesUnknownReason, float64(len(v.allMachines)))
+	for i := range v.allMachines {
+		if m := &v.allMachines[i]; nodeops.Covers(m) {
+			plan.Nodes = append(plan.Nodes, schedule.Row{Machine: m.Name, Node: m.Status.NodeRef.Name, ControlPlane: util.IsControlPlaneMachine(m), Blocker: unknown})
+		}
+	}
 
-	return err
-}
+	plan.Total = len(plan.Nodes)
 
-// isPublished reports whether the stored plan equals plan. An unreadable one does not, so that it is overwritten.
-func (s reporter) isPublished(ctx context.Context, plan schedule.Plan) bool {
-	stored, err := disruption.ReadPlan(ctx, s.Client, s.Cluster)
-
-	return err == nil && reflect.DeepEqual(stored, plan)
+	return s.publish(ctx, v, plan)
 }
 
 // storageWarningIntervals is the number of health intervals between two searches of all PersistentVolumes.

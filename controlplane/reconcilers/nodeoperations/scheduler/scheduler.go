@@ -79,6 +79,9 @@ type memory struct {
 	managerNode         *string
 	vitals              timedVitals
 	storageWarnings     storageWarnings
+
+	// unpublished is true if the last pass has left TalosNodes to write, which nothing else delays.
+	unpublished bool
 }
 
 // pass is one Cluster during one reconcile.
@@ -109,7 +112,7 @@ func (r *Scheduler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 
 		return ctrl.Result{}, nil
 	case s.Paused():
-		return ctrl.Result{}, nil
+		return ctrl.Result{}, nodeWriter{s}.reportPause(ctx)
 	}
 
 	stored, _ := r.memories.LoadOrStore(s.Key, &memory{})

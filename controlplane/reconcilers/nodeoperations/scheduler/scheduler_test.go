@@ -257,6 +257,7 @@ func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *test
 		"a MachinePool's Machine":      {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), Want: ""},
 	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) (addedToMessage string) {
 		plan := schedule.Plan{Summary: schedule.Summary{Reason: f.Result.Problem.Reason}}
+		scopetest.Must(f.Client.Create(t.Context(), f.TCP))
 		scopetest.Must(passOf(f).reporter.report(t.Context(), &clusterView{allMachines: []clusterv1.Machine{*f.Machine}}, plan))
 
 		return nodeopstest.Must(disruption.ReadSummary(t.Context(), f.Client, f.Cluster)).Message
@@ -268,10 +269,14 @@ func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *test
 func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()
-	plan := schedule.Plan{Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason}, Nodes: []schedule.Row{{}}}
+	scopetest.Must(f.Client.Create(t.Context(), f.TCP))
+
+	v, rows := idleWorkers(2)
+	plan := schedule.Plan{Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason}, Nodes: rows[:1]}
 	publish := func(message string) (stored schedule.Plan) {
 		plan.Message = message
-		scopetest.Must(passOf(f).reporter.publish(t.Context(), plan))
+		scopetest.Must(f.Client.Get(t.Context(), client.ObjectKeyFromObject(f.TCP), f.TCP))
+		scopetest.Must(passOf(f).reporter.publish(t.Context(), v, plan))
 
 		return nodeopstest.Must(disruption.ReadPlan(t.Context(), f.Client, f.Cluster))
 	}
@@ -287,7 +292,7 @@ func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g.Expect(publish("too soon")).To(And(HaveField("Message", "new reason"), oneRow))
 
 	f.Clock = clocktesting.NewFakePassiveClock(scopetest.Now.Add(publishInterval))
-	plan.Nodes = make([]schedule.Row, 2)
+	plan.Nodes = rows
 	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), HaveField("Nodes", HaveLen(2))))
 	g.Expect(announced).To(HaveLen(1), "the same message gets no second Event")
 }

@@ -12,12 +12,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 var beRejected = BeAssignableToTypeOf(&remedy.RejectedError{})
@@ -25,6 +25,7 @@ var beRejected = BeAssignableToTypeOf(&remedy.RejectedError{})
 func newTarget(objects ...client.Object) *remedy.Cluster {
 	meta := metav1.ObjectMeta{Namespace: "team", Name: "c"}
 	target := &remedy.Cluster{Cluster: &clusterv1.Cluster{ObjectMeta: meta}, ControlPlane: &controlplanev1.TalosControlPlane{ObjectMeta: meta}}
+	target.Cluster.Spec.ControlPlaneRef.Name = meta.Name
 	target.Client = fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(target.Cluster, target.ControlPlane).WithObjects(objects...).Build()
 
 	return target
@@ -46,7 +47,7 @@ func TestInsistAcceptsOnlyTheIDOfTheClustersFailedChange(t *testing.T) {
 
 	rejects("0123456789abcdef", "")
 
-	g.Expect(disruption.WritePlan(ctx, target.Client, target.Cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "1f"}})).To(Succeed())
+	g.Expect(plantest.Store(ctx, target.Client, target.Cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "1f"}})).To(Succeed())
 	rejects("0123456789abcdef", "")
 
 	g.Expect(target.Insist(ctx, "1f")).To(ContainSubstring("Cluster team/c"))
@@ -66,7 +67,7 @@ func TestAcceptDisksAcceptsOnlyVolumesOfTheMachine(t *testing.T) {
 	ctx := t.Context()
 	target := newTarget(machine("w1", map[string]string{controlplanev1.VolumesAnnotation: `[{"id": "u-a", "uuid": "recorded"}]`}), machine("w2", nil))
 	row := schedule.Row{Machine: "w1", Blocker: nodeops.Blocker{Message: volumes.Known{{UUID: "other"}, {UUID: "offered"}}.HowToMove("w1")}}
-	g.Expect(disruption.WritePlan(ctx, target.Client, target.Cluster, schedule.Plan{Nodes: []schedule.Row{row}})).To(Succeed())
+	g.Expect(plantest.Store(ctx, target.Client, target.Cluster, schedule.Plan{Nodes: []schedule.Row{row}})).To(Succeed())
 
 	g.Expect(target.AcceptDisks(ctx, "w1", nil)).To(HavePrefix("Requested"))
 	g.Expect(target.AcceptDisks(ctx, "w1", []string{"recorded", "offered"})).To(HavePrefix("Allowed"))

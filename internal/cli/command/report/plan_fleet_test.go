@@ -14,20 +14,20 @@ import (
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/gen/xslices"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 // member is a Cluster of a test's fleet.
@@ -48,7 +48,7 @@ func newMember(namespace, name, reason string) *member {
 	return m
 }
 
-func fleetOf(t *testing.T, members ...*member) client.Client {
+func fleetOf(t *testing.T, members ...*member) client.WithWatch {
 	t.Helper()
 
 	g := NewWithT(t)
@@ -57,7 +57,7 @@ func fleetOf(t *testing.T, members ...*member) client.Client {
 	for _, m := range members {
 		g.Expect(c.Create(t.Context(), m.cluster)).To(Succeed())
 		g.Expect(c.Create(t.Context(), m.tcp)).To(Succeed())
-		g.Expect(disruption.WritePlan(t.Context(), c, m.cluster, m.plan)).To(Succeed())
+		g.Expect(plantest.Store(t.Context(), c, m.cluster, m.plan)).To(Succeed())
 	}
 
 	return c
@@ -94,8 +94,15 @@ func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 	members["topology"].cluster.Status.Conditions = []metav1.Condition{{Type: clusterv1.ClusterTopologyReconciledCondition, Reason: clusterv1.ClusterTopologyReconciledFailedReason}}
 
 	g := NewWithT(t)
-	c := fleetOf(t, slices.Collect(maps.Values(members))...)
-	g.Expect(c.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: disruption.PlanName("damaged")}})).To(Succeed())
+	c := interceptor.NewClient(fleetOf(t, slices.Collect(maps.Values(members))...), interceptor.Funcs{
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			if selector := (&client.ListOptions{}).ApplyOptions(options).LabelSelector; selector != nil && strings.HasSuffix(selector.String(), "=damaged") {
+				return context.DeadlineExceeded
+			}
+
+			return c.List(ctx, list, options...)
+		},
+	})
 
 	var fleet analysis.Fleet
 
@@ -148,7 +155,7 @@ func TestWatchPrintsTheFleetOnceForEachChange(t *testing.T) {
 		defer cancel()
 
 		m.plan.Reason = controlplanev1.PlanUpToDateReason
-		time.AfterFunc(10*time.Second, func() { g.Expect(disruption.WritePlan(ctx, c, m.cluster, m.plan)).To(Succeed()) })
+		time.AfterFunc(10*time.Second, func() { g.Expect(plantest.Store(ctx, c, m.cluster, m.plan)).To(Succeed()) })
 
 		output, err := printPlan(ctx, c, "", PlanOptions{AllNamespaces: true, Watch: true})
 		g.Expect(err).To(MatchError(context.DeadlineExceeded))

@@ -16,7 +16,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/load/dump"
@@ -24,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/webui"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
@@ -36,9 +36,6 @@ type management struct {
 	machines   []*clusterv1.Machine
 	plan       schedule.Plan
 	volume     *longhornsim.VolumeBuilder
-
-	// operated is the Machine that holds the disruption lease, if any.
-	operated string
 }
 
 func newManagement() *management {
@@ -87,13 +84,7 @@ func (m *management) serve(t *testing.T) http.Handler {
 	}
 
 	c := fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(objects...).Build()
-	g.Expect(disruption.WritePlan(t.Context(), c, m.cluster, m.plan)).To(Succeed())
-
-	if m.operated != "" {
-		lease, err := disruption.Read(t.Context(), c, m.cluster)
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{m.operated: {Operation: "upgrade", Node: m.operated}})).To(Succeed())
-	}
+	g.Expect(plantest.Store(t.Context(), c, m.cluster, m.plan)).To(Succeed())
 
 	volumes, err := longhornsim.Offline([]string{"a", "b", "c"}, m.volume)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -156,7 +147,7 @@ func TestPagesShowWhatRuns(t *testing.T) {
 			{"/", "clusters", `1 warning`}, {cluster, "summary", `Warning 1 local volume is unprotected`},
 		}},
 		"running operation": {func(m *management) {
-			m.operated = "b"
+			m.plan.Nodes[1].Step = nodeops.StepDrain
 			m.volume = longhornsim.NewVolume("data").On("a", "b", "c")
 		}, []shown{
 			{storage, "verdicts", `a Ready 1 .*Blocked Wait for the operation on Machine b to finish b Ready`},

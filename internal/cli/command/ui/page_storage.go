@@ -12,9 +12,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -206,18 +206,18 @@ func (v *storageView) volumeRow(volume *longhorn.VolumeOverview, column map[stri
 }
 
 // evaluate returns the reboot and delete verdicts of each node. Like the controllers, it uses the Machine's policy and
-// annotations, and counts the nodes in the disruption lease as down.
+// annotations, and counts the nodes with a running operation or deletion as down.
 func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
 	var operated []string
 
 	shared := storage.Request{AllowDowntime: ptr.Deref(v.tcp.Spec.NodeOperations.AllowDowntime, false)}
 
-	if lease, err := disruption.Read(r.Context(), r.Objects, r.cluster); err != nil {
+	if plan, err := r.Plan(r.Context(), r.cluster); err != nil {
 		state = longhorn.Incomplete(err.Error())
 	} else {
-		for machine, entry := range lease.Entries {
-			operated = append(operated, machine)
-			shared.Disrupted = append(shared.Disrupted, entry.Node)
+		for _, row := range xslices.Filter(plan.Nodes, schedule.Row.Disrupts) {
+			operated = append(operated, row.Machine)
+			shared.Disrupted = append(shared.Disrupted, row.Node)
 		}
 	}
 

@@ -28,11 +28,12 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 // site is one cluster and two computers. A node's config is the install disk in the patch of its host, which is new in each edit.
@@ -267,7 +268,7 @@ func (c *computer) Failure() error {
 
 	for i := range s.machines {
 		if c.killed.Load() || c.suspended.Load() || c.step(ctx, &s.machines[i]) {
-			return client.IgnoreNotFound(c.api.Delete(ctx, disruption.NewConfigMap(s.cluster, disruption.PlanName("lab"))))
+			return plantest.Store(ctx, c.api, s.cluster, schedule.Plan{})
 		}
 	}
 

@@ -58,7 +58,7 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 		client.IgnoreNotFound(r.reader.Get(ctx, client.ObjectKeyFromObject(r.Folder.controlPlane), &s.controlPlane)),
 		r.reader.List(ctx, &deployments, namespace), r.reader.List(ctx, &machines, namespace), r.reader.List(ctx, &hosts, namespace))
 
-	plan, planErr := disruption.ReadPlan(ctx, r.reader, cluster)
+	plan, planErr := disruption.PlanOf(ctx, r.reader, cluster, &s.controlPlane)
 	lease, leaseErr := disruption.Read(ctx, r.reader, cluster)
 
 	if err := cmp.Or(err, planErr, leaseErr); err != nil {

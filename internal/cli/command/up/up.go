@@ -343,10 +343,9 @@ func (r *run) noteUnpruned(c *changes) {
 	}
 }
 
-// converge deletes the plan, which may predate the edits, restarts the managers, and calls follow with forever.
+// converge withdraws the plan, which may predate the edits, restarts the managers, and calls follow with forever.
 func (r *run) converge(ctx context.Context, forever bool) error {
-	plan := disruption.NewConfigMap(r.Folder.Cluster, disruption.PlanName(r.Folder.Cluster.Name))
-	if err := errors.Join(r.server.StopManagers(), client.IgnoreNotFound(r.client.Delete(ctx, plan))); err != nil {
+	if err := errors.Join(r.server.StopManagers(), disruption.WithdrawPlan(ctx, r.client, r.Folder.Cluster)); err != nil {
 		return err
 	}
 

@@ -29,7 +29,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
@@ -37,6 +36,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 // world models the controllers and the hardware behind a run. Hosts go through their real life cycle. Like the real
@@ -254,7 +254,7 @@ func (w *world) publish(ctx context.Context, s snapshot) {
 	s.controlPlane.Status.Plan.Reason = upToDate
 	s.controlPlane.Status.ReadyReplicas = s.controlPlane.Spec.Replicas
 	s.controlPlane.Status.Conditions = []metav1.Condition{{Type: controlplanev1.InitializedCondition, Status: metav1.ConditionTrue}}
-	w.must(errors.Join(disruption.WritePlan(ctx, w.api, s.cluster, plan), w.api.Update(ctx, &s.controlPlane)))
+	w.must(errors.Join(w.api.Update(ctx, &s.controlPlane), plantest.Store(ctx, w.api, s.cluster, plan)))
 }
 
 func (w *world) rotate(tcp *controlplanev1.TalosControlPlane) {

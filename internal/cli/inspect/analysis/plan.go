@@ -39,7 +39,7 @@ type ClusterPlan struct {
 
 // ReadPlan reads the plan that the control-plane manager has published for a Cluster.
 func ReadPlan(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*ClusterPlan, error) {
-	plan, err := disruption.ReadPlan(ctx, c, cluster)
+	plan, err := disruption.PlanOf(ctx, c, cluster, tcp)
 
 	if conditions.IsFalse(tcp, controlplanev1.EtcdSnapshotsCurrentCondition) {
 		plan.Warnings = append(plan.Warnings, conditions.GetMessage(tcp, controlplanev1.EtcdSnapshotsCurrentCondition))

@@ -20,7 +20,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
@@ -105,7 +104,7 @@ func newMirrors() []*mirror {
 		{kind: KindControlPlane, emptyList: &controlplanev1.TalosControlPlaneList{}, optional: true},
 		{kind: KindHost, emptyList: &infrastructurev1.TalosHostList{}, optional: true},
 		{kind: kindHostTemplate, emptyList: &infrastructurev1.TalosHostMachineTemplateList{}, optional: true},
-		{kind: KindPlan, emptyList: &corev1.ConfigMapList{}, options: []client.ListOption{client.HasLabels{disruption.Label}}},
+		{kind: KindPlan, emptyList: &controlplanev1.TalosNodeList{}, optional: true},
 		{kind: KindEvent, emptyList: &corev1.EventList{}},
 	}
 }
@@ -166,7 +165,7 @@ func (l *Live) collect() *Objects {
 		TalosControlPlanes:        sorted[*controlplanev1.TalosControlPlane](l.mirrors[KindControlPlane]),
 		TalosHosts:                sorted[*infrastructurev1.TalosHost](l.mirrors[KindHost]),
 		TalosHostMachineTemplates: sorted[*infrastructurev1.TalosHostMachineTemplate](l.mirrors[kindHostTemplate]),
-	}, machines, sorted[*corev1.ConfigMap](l.mirrors[KindPlan]))
+	}, machines, sorted[*controlplanev1.TalosNode](l.mirrors[KindPlan]))
 }
 
 // Events returns the events of Cluster API's and Ichor's objects in a namespace. They must not be modified.

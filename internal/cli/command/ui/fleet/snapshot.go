@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -36,8 +34,8 @@ const (
 	KindHost          = "TalosHost"
 	KindEvent         = "Event"
 
-	// KindPlan stands for the ConfigMaps that hold plans and disruption leases.
-	KindPlan = "ConfigMap"
+	// KindPlan is the kind that holds the rows of the plans.
+	KindPlan = "TalosNode"
 
 	kindMachinePool       = "MachinePool"
 	kindMachineDeployment = "MachineDeployment"
@@ -59,11 +57,11 @@ type Objects struct {
 	// Subjects returns the machines that a config can be rendered for, and an error for those with unresolved references.
 	Subjects func() ([]*inventory.Subject, error)
 
-	plans []*corev1.ConfigMap
+	nodes []*controlplanev1.TalosNode
 }
 
-func newObjects(set *manifest.Set, machines []*clusterv1.Machine, plans []*corev1.ConfigMap) *Objects {
-	return &Objects{Set: set, Machines: machines, plans: plans, Subjects: sync.OnceValues(func() ([]*inventory.Subject, error) {
+func newObjects(set *manifest.Set, machines []*clusterv1.Machine, nodes []*controlplanev1.TalosNode) *Objects {
+	return &Objects{Set: set, Machines: machines, nodes: nodes, Subjects: sync.OnceValues(func() ([]*inventory.Subject, error) {
 		subjects, _, err := inventory.Subjects(set)
 
 		return subjects, err
@@ -119,24 +117,12 @@ func (o *Objects) Plan(ctx context.Context, cluster *clusterv1.Cluster) (*analys
 	return analysis.ReadPlan(ctx, o, cluster, cmp.Or(o.ControlPlane(cluster), &controlplanev1.TalosControlPlane{}))
 }
 
-// Get implements client.Reader for plans and disruption leases.
-func (o *Objects) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
-	configMap, ok := into.(*corev1.ConfigMap)
-	if !ok {
-		return fmt.Errorf("%T is not cached", into)
-	}
-
-	found := manifest.Find(o.plans, key.Namespace, key.Name)
-	if found == nil {
-		return apierrors.NewNotFound(corev1.Resource("configmaps"), key.Name)
-	}
-
-	found.DeepCopyInto(configMap)
-
-	return nil
+// Get implements client.Reader. Nothing is read by name.
+func (*Objects) Get(_ context.Context, _ client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	return fmt.Errorf("%T is not cached", into)
 }
 
-// List implements client.Reader for what a connection to nodes needs. The items must not be modified.
+// List implements client.Reader for plans, and for what a connection to nodes needs. The items must not be modified.
 func (o *Objects) List(_ context.Context, into client.ObjectList, options ...client.ListOption) error {
 	selection := (&client.ListOptions{}).ApplyOptions(options)
 
@@ -146,6 +132,10 @@ func (o *Objects) List(_ context.Context, into client.ObjectList, options ...cli
 	case *clusterv1.MachineList:
 		list.Items = slices.DeleteFunc(manifest.In(o.Machines, selection.Namespace), func(machine clusterv1.Machine) bool {
 			return selection.LabelSelector != nil && !selection.LabelSelector.Matches(labels.Set(machine.Labels))
+		})
+	case *controlplanev1.TalosNodeList:
+		list.Items = slices.DeleteFunc(manifest.In(o.nodes, selection.Namespace), func(node controlplanev1.TalosNode) bool {
+			return !selection.LabelSelector.Matches(labels.Set(node.Labels))
 		})
 	default:
 		return fmt.Errorf("%T is not cached", into)
