@@ -37,6 +37,10 @@ spec:
       name: Kubernetes
       priority: 1
       type: string
+    - description: Whether the node responds and is ready
+      jsonPath: .status.conditions[?(@.type=='Healthy')].status
+      name: Healthy
+      type: string
     - description: Whether the situation ends without you
       jsonPath: .status.state
       name: State
@@ -229,6 +233,18 @@ spec:
                 description: operation is the running or next operation.
                 minProperties: 1
                 properties:
+                  blockedBy:
+                    description: blockedBy is the last obstacle that the deletion
+                      of the Machine has met.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                  cause:
+                    description: cause is why Cluster API or the control plane deletes
+                      the Machine.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
                   deadline:
                     description: deadline is when the step times out.
                     format: date-time

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -36,7 +38,7 @@ type NodeReport struct {
 func (r NodeReport) Status(stored *controlplanev1.TalosNodeStatus, now time.Time) controlplanev1.TalosNodeStatus {
 	status := r.Row.Status()
 	status.Position = r.Position
-	status.Running.Kubernetes = clipVersion(upgradepath.ReportedVersions(r.Object).Kubernetes)
+	status.Running.Kubernetes = clipVersion(ptr.Deref(r.Object.Status.NodeInfo, corev1.NodeSystemInfo{}).KubeletVersion)
 	status.Desired.Kubernetes = clipVersion(r.desiredKubernetes())
 	status.Volumes = r.volumes()
 
