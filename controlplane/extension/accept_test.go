@@ -81,7 +81,7 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 		"the defaults":       {func(*situation) {}, true},
 		"a locked Machine":   {func(s *situation) { s.machine.Labels[controlplanev1.LockLabel] = "" }, true},
 		"a closed window":    {func(s *situation) { s.row.Reason = controlplanev1.OutsideWindowReason }, true},
-		"an unassessed node": {func(s *situation) { s.row = schedule.Row{} }, true},
+		"an unassessed node": {func(s *situation) { s.row = schedule.Row{Machine: "w"} }, true},
 		"an outdated plan": {func(s *situation) {
 			s.row.Current.Version = oldTalos
 			s.row.Target.Version = oldTalos

@@ -5,8 +5,10 @@ package disruption
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 
+	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -44,4 +46,14 @@ func UpdateFailedChanges(ctx context.Context, c client.Client, cluster *clusterv
 	object.Data = data
 
 	return Save(ctx, c, object)
+}
+
+// getConfigMap reads one of the Cluster's ConfigMaps. If it does not exist, it returns an empty one that Save creates.
+func getConfigMap(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, name string) (*corev1.ConfigMap, error) {
+	object := NewConfigMap(cluster, name)
+	if err := reader.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("read ConfigMap %s: %w", object.Name, err)
+	}
+
+	return object, nil
 }

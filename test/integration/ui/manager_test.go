@@ -32,6 +32,15 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	w := &world{Scenario: suite.New(t)}
 	clustersRole, managerRole := w.documentedRoles()
 
+	// The real manager would replace the plan. Its webhook must first admit the control plane.
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}}
+	tcp.Spec.Version = "v1.36.1"
+	tcp.Spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{APIGroup: "example.com", Kind: "MachineTemplate", Name: name}
+	w.Expect(w.Client.Create(w.Ctx, tcp)).To(Succeed())
+	w.Expect(w.StopControlPlane()).To(Succeed())
+
+	defer func() { w.Expect(w.StartControlPlane(w.Ctx)).To(Succeed()) }()
+
 	w.Expect(client.IgnoreAlreadyExists(w.Client.Create(w.Ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: managerRole.Namespace}}))).To(Succeed())
 	w.grant(user, clustersRole)
 	w.grant(user, managerRole)

@@ -87,7 +87,11 @@ func newWorld(t *testing.T, seed uint64, seen map[string]int) *world {
 }
 
 func newAPI(scheme *runtime.Scheme) client.WithWatch {
-	return fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(clienttesting.NewObjectTracker(scheme, unstructured.UnstructuredJSONScheme)).Build()
+	return fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(clienttesting.NewObjectTracker(scheme, unstructured.UnstructuredJSONScheme)).WithInterceptorFuncs(interceptor.Funcs{
+		SubResourcePatch: func(ctx context.Context, c client.Client, _ string, object client.Object, patch client.Patch, _ ...client.SubResourcePatchOption) error {
+			return c.Patch(ctx, object, patch) // This API has no subresources.
+		},
+	}).Build()
 }
 
 func (w *world) must(err error) {

@@ -55,6 +55,9 @@ type Set struct {
 	TalosControlPlanes         []*controlplanev1.TalosControlPlane
 	TalosControlPlaneTemplates []*controlplanev1.TalosControlPlaneTemplate
 
+	// TalosNodes are in a dump of a management cluster, for which the web view shows the plan.
+	TalosNodes []*controlplanev1.TalosNode
+
 	TalosHosts                []*infrastructurev1.TalosHost
 	TalosHostMachineTemplates []*infrastructurev1.TalosHostMachineTemplate
 
@@ -276,7 +279,7 @@ func kindIn[S any, T interface {
 	}
 }
 
-// kinds are those that affect machine configs.
+// kinds are those that affect machine configs, or hold the plan.
 var kinds = map[schema.GroupVersionKind]kind{
 	clusterv1.GroupVersion.WithKind("Cluster"):                         kindIn(false, func(s *Set) *[]*clusterv1.Cluster { return &s.Clusters }),
 	clusterv1.GroupVersion.WithKind("ClusterClass"):                    kindIn(false, func(s *Set) *[]*clusterv1.ClusterClass { return &s.ClusterClasses }),
@@ -291,6 +294,7 @@ var kinds = map[schema.GroupVersionKind]kind{
 	bootstrapv1.GroupVersion.WithKind("TalosStorage"):                  kindIn(true, func(s *Set) *[]*bootstrapv1.TalosStorage { return &s.TalosStorages }),
 	controlplanev1.GroupVersion.WithKind("TalosControlPlane"):          kindIn(true, func(s *Set) *[]*controlplanev1.TalosControlPlane { return &s.TalosControlPlanes }),
 	controlplanev1.GroupVersion.WithKind("TalosControlPlaneTemplate"):  kindIn(true, func(s *Set) *[]*controlplanev1.TalosControlPlaneTemplate { return &s.TalosControlPlaneTemplates }),
+	controlplanev1.GroupVersion.WithKind("TalosNode"):                  kindIn(false, func(s *Set) *[]*controlplanev1.TalosNode { return &s.TalosNodes }),
 	infrastructurev1.GroupVersion.WithKind("TalosHost"):                kindIn(true, func(s *Set) *[]*infrastructurev1.TalosHost { return &s.TalosHosts }),
 	infrastructurev1.GroupVersion.WithKind("TalosHostMachineTemplate"): kindIn(true, func(s *Set) *[]*infrastructurev1.TalosHostMachineTemplate { return &s.TalosHostMachineTemplates }),
 	corev1.SchemeGroupVersion.WithKind("Secret"):                       kindIn(false, func(s *Set) *[]*corev1.Secret { return &s.Secrets }),

@@ -106,7 +106,7 @@ func (f *Files) load(context.Context) (*loaded, error) {
 	}
 
 	f.last = &loaded{
-		digest: digest, objects: newObjects(set, set.Machines, set.ConfigMaps),
+		digest: digest, objects: newObjects(set, set.Machines, set.TalosNodes),
 		validate: &poll[analysis.ValidateResult]{ctx: f.poll.ctx, what: "the findings", interval: never},
 	}
 
