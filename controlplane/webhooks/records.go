@@ -13,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/records"
 )
 
-// keepRecordsPath must match config/controlplane/webhook/keep_records.yaml, which selects the replacements among the updates.
+// keepRecordsPath must match config/controlplane/webhook/mutating.yaml, which selects the replacements among the updates.
 const keepRecordsPath = "/keep-records"
 
 // keepRecords copies the state that Ichor stored on an object into its replacement, as sent by kubectl replace.
@@ -28,10 +28,5 @@ func keepRecords(_ context.Context, request admission.Request) admission.Respons
 
 	records.Keep(stored, replacement)
 
-	kept, err := replacement.MarshalJSON()
-	if err != nil {
-		return admission.Errored(http.StatusInternalServerError, err)
-	}
-
-	return admission.PatchResponseFromRaw(request.Object.Raw, kept)
+	return patchTo(&request, replacement)
 }

@@ -24,6 +24,8 @@ func SetupWithManager(mgr ctrl.Manager) error {
 	crossChecks := crossObjectChecks{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
 
 	mgr.GetWebhookServer().Register(keepRecordsPath, &admission.Webhook{Handler: admission.HandlerFunc(keepRecords)})
+	mgr.GetWebhookServer().Register(requestedByPath, &admission.Webhook{Handler: admission.HandlerFunc(stampRequestedBy)})
+	mgr.GetWebhookServer().Register(acceptedByPath, &admission.Webhook{Handler: admission.HandlerFunc(stampAcceptedBy)})
 
 	return errors.Join(
 		webhook.Register(mgr, &controlplanev1.TalosControlPlane{}, webhook.Validator[*controlplanev1.TalosControlPlane]{

@@ -24,6 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
@@ -120,6 +121,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 			Annotations:     map[string]string{controlplanev1.OperationFailedAnnotation: "{}", controlplanev1.OperationAnnotation: "{}"},
 			OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}},
 		}}
+		m.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Kind: "TalosConfig"}
 		m.Status.NodeRef.Name = host
 
 		return m
@@ -150,13 +152,17 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	get := func(object client.Object) error { return c.Get(ctx, client.ObjectKeyFromObject(object), object) }
 
 	g.Expect(plantest.Store(ctx, c, cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "id"}})).To(Succeed())
-	// retry, abort and reboot edit the worker's annotations. insist, enable-operations and rotate-ca edit the control
+	// retry, abort and reboot edit the worker's TalosNode. insist, enable-operations and rotate-ca edit the control
 	// plane's.
 	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),
 		run("insist", "id"), run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
-	g.Expect(worker.Annotations).To(And(
-		HaveKey(controlplanev1.AbortOperationAnnotation), HaveKey(controlplanev1.RebootAnnotation), Not(HaveKey(controlplanev1.OperationFailedAnnotation))))
-	g.Expect(cp.Annotations).To(And(HaveLen(2), HaveKey(controlplanev1.OperationFailedAnnotation)))
+
+	nodes := &controlplanev1.TalosNodeList{}
+	set := Not(BeEmpty())
+
+	g.Expect(c.List(ctx, nodes)).To(Succeed())
+	g.Expect(nodes.Items).To(ConsistOf(And(HaveField("Name", worker.Name), HaveField("Spec.Retry", set), HaveField("Spec.Abort", set), HaveField("Spec.Reboot", set))))
+	g.Expect(worker.Annotations).To(And(HaveLen(2), Equal(cp.Annotations)))
 	g.Expect(tcp.Annotations).To(And(HaveKeyWithValue(controlplanev1.InsistAnnotation, "id"), HaveKey(controlplanev1.RotateTalosCAAnnotation)))
 	g.Expect(tcp.NodeOperationsEnabled()).To(BeTrue())
 

@@ -161,7 +161,7 @@ func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]resul
 func (b *storageBench) block(ctx context.Context) error {
 	if err := errors.Join(
 		b.volumes.patch(ctx, "replicas/"+volumeName(0)+"-r-2", `{"spec":{"failedAt":"2026-01-02T00:00:00Z"}}`),
-		b.Client.Patch(ctx, b.machine("w1"), mergePatch(fmt.Sprintf(`{"metadata":{"annotations":{%q:"1"}}}`, controlplanev1.RebootAnnotation))),
+		requestReboot(ctx, b.Client, client.ObjectKeyFromObject(b.machine("w1"))),
 	); err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -106,19 +105,24 @@ func (o *operations) holdAtLargeGate(ctx context.Context, daemonSets int) error 
 	}
 
 	before := &controlplanev1.TalosControlPlane{}
-	machine := &clusterv1.Machine{}
 	before.Namespace = o.key.Namespace
 	before.Name = "cp"
-	machine.Namespace = o.key.Namespace
-	machine.Name = "w"
 
 	tcp := before.DeepCopy()
 	tcp.Spec.NodeOperations.Gates = []controlplanev1.Gate{gate}
-	reboot := mergePatch(`{"metadata":{"annotations":{"` + controlplanev1.RebootAnnotation + `":"1"}}}`)
+	worker := client.ObjectKey{Namespace: o.key.Namespace, Name: "w"}
 
-	if err := errors.Join(o.Client.Patch(ctx, tcp, client.MergeFrom(before)), o.Client.Patch(ctx, machine, reboot)); err != nil {
+	if err := errors.Join(o.Client.Patch(ctx, tcp, client.MergeFrom(before)), requestReboot(ctx, o.Client, worker)); err != nil {
 		return err
 	}
 
 	return o.awaitPlan(ctx, func(s schedule.Summary) bool { return strings.Contains(s.Message, gate.Message) })
+}
+
+func requestReboot(ctx context.Context, c client.Client, machine client.ObjectKey) error {
+	node := &controlplanev1.TalosNode{}
+	node.Namespace = machine.Namespace
+	node.Name = machine.Name
+
+	return c.Patch(ctx, node, mergePatch(`{"spec":{"reboot":"1"}}`))
 }

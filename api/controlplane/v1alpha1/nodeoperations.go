@@ -30,11 +30,14 @@ func (c *TalosControlPlane) NodeOperationsEnabled() bool {
 
 // Machine annotations of node operations.
 const (
-	// RebootAnnotation requests a reboot. Each new value requests one.
+	// RebootAnnotation is retired in favor of spec.reboot of the TalosNode. The controller converts a stored one.
 	RebootAnnotation = "controlplane.ichor.maesh.dev/reboot"
 
-	// AbortOperationAnnotation aborts the running operation and stops the rollout, as a failure does. The controller removes it.
+	// AbortOperationAnnotation is retired in favor of spec.abort of the TalosNode. The controller converts a stored one.
 	AbortOperationAnnotation = "controlplane.ichor.maesh.dev/abort-operation"
+
+	// RequestsAnnotation holds the requests that the Machine has received from its TalosNode, as JSON. Do not edit it.
+	RequestsAnnotation = "controlplane.ichor.maesh.dev/requests"
 
 	// DropExtensionAnnotation names a system extension that an upgrade may remove although the infrastructure provider needs it.
 	DropExtensionAnnotation = "controlplane.ichor.maesh.dev/drop-extension"
@@ -64,8 +67,8 @@ const (
 	// OperationHistoryAnnotation holds what later operations need to know about earlier ones, as JSON. Do not edit it.
 	OperationHistoryAnnotation = "controlplane.ichor.maesh.dev/operation-history"
 
-	// OperationFailedAnnotation describes a failed operation, as JSON. It stops the rollout until the target changes.
-	// Remove it to retry.
+	// OperationFailedAnnotation describes a failed operation, as JSON. It stops the rollout until the target changes,
+	// or until a retry. Do not edit it.
 	OperationFailedAnnotation = "controlplane.ichor.maesh.dev/operation-failed"
 
 	// GatesHookAnnotation holds the drain of a deleted Machine until the gates with deletions: Hold are open.

@@ -5,6 +5,7 @@ package v1alpha1
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 // TalosConsentSpec names what is accepted, and by whom.
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a consent cannot be changed: delete it, and create another"
 type TalosConsentSpec struct {
 	// clusterName is the name of the Cluster.
 	// +required

@@ -42,7 +42,7 @@ type TalosNodeSpec struct {
 // Requesters are the users who made the requests of a TalosNode.
 // +kubebuilder:validation:MinProperties=1
 type Requesters struct {
-	// reboot is the user who set spec.reboot.
+	// reboot is the user who set or removed spec.reboot.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512

@@ -5,5 +5,7 @@ resources:
 - control_plane_ref.yaml
 - foreground_deletion.yaml
 - lasting_secrets.yaml
+- node_metadata.yaml
+- retired_annotations.yaml
 configurations:
 - kustomizeconfig.yaml

@@ -3,7 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - manifests.yaml
-- keep_records.yaml
+- mutating.yaml
 - service.yaml
 configurations:
 - kustomizeconfig.yaml

@@ -25,6 +25,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/executor"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/requests"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
@@ -55,7 +56,7 @@ type Reconciler struct {
 	scheduler.Dependencies
 }
 
-// SetupWithManager adds the scheduler and the executor. Only the scheduler watches inputs that Machines share.
+// SetupWithManager adds the three controllers. Only the scheduler watches inputs that Machines share.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	shared := &r.Manager
 	reader := inputs.NewReader(r.Client, r.APIReader, r.Metadata)
@@ -99,10 +100,12 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		WatchesRawSource(&shared.ExecutorTrigger).
 		Complete(executor.New(shared, reader, tasks))
 
+	requestsErr := (&requests.Reconciler{Manager: shared}).SetupWithManager(mgr, options)
+
 	// Adding an index to a cache that has not started waits for nothing.
 	indexErr := reader.IndexControlPlanes(context.Background(), mgr.GetFieldIndexer())
 
-	return errors.Join(schedulerErr, executorErr, indexErr, mgr.Add(tasks))
+	return errors.Join(schedulerErr, executorErr, requestsErr, indexErr, mgr.Add(tasks))
 }
 
 func requestForObject(_ context.Context, object client.Object) []reconcile.Request {

@@ -18,6 +18,22 @@ import (
 // FailedChangesName returns the name of the ConfigMap with a Cluster's failed changes.
 func FailedChangesName(cluster string) string { return cluster + "-failed-changes" }
 
+// ReadFailedChanges returns a Cluster's record of failed changes.
+func ReadFailedChanges(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (nodeops.FailedChanges, error) {
+	object, err := getConfigMap(ctx, reader, cluster, FailedChangesName(cluster.Name))
+	if err != nil {
+		return nil, err
+	}
+
+	return decodeFailedChanges(object), nil
+}
+
+func decodeFailedChanges(object *corev1.ConfigMap) nodeops.FailedChanges {
+	return decodeData(object, func(text string) nodeops.FailedChange {
+		return nodeops.FailedChange{Unreadable: text, MachineDeleted: true}
+	})
+}
+
 // UpdateFailedChanges applies update to a Cluster's record of failed changes, and writes the result if it differs. The
 // Cluster owns that ConfigMap, so a move includes it. It returns a conflict error if another writer was first.
 func UpdateFailedChanges(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, update func(nodeops.FailedChanges) nodeops.FailedChanges) error {
@@ -26,9 +42,7 @@ func UpdateFailedChanges(ctx context.Context, c client.Client, cluster *clusterv
 		return err
 	}
 
-	changes := update(decodeData(object, func(text string) nodeops.FailedChange {
-		return nodeops.FailedChange{Unreadable: text, MachineDeleted: true}
-	}))
+	changes := update(decodeFailedChanges(object))
 
 	data, err := encodeData(changes)
 	if err != nil {

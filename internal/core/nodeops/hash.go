@@ -39,7 +39,7 @@ func Digest(parts ...string) string { return string(Hash([]byte(strings.Join(par
 // UpgradeGoal returns the Goal of an upgrade to a Talos version and schematic.
 func UpgradeGoal(talos, schematic string) Goal { return Goal(Digest(talos, schematic)) }
 
-// RebootGoal returns the Goal of a reboot that was requested with this value of the annotation.
+// RebootGoal returns the Goal of a reboot that was requested with this value of spec.reboot.
 func RebootGoal(request string) Goal { return Goal(Digest(request)) }
 
 // With returns the revision that also depends on some strings.

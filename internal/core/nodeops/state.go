@@ -22,6 +22,9 @@ type State struct {
 	History History
 	Failure Failure
 
+	// Requests are those that the Machine has received from its TalosNode.
+	Requests Requests
+
 	// Abort is true from the user's request to abort the operation until Next has acted on it.
 	Abort bool
 
@@ -50,6 +53,7 @@ func (s *State) fieldsByAnnotation() map[string]any {
 		controlplanev1.OperationAnnotation:        &s.Record,
 		controlplanev1.OperationHistoryAnnotation: &s.History,
 		controlplanev1.OperationFailedAnnotation:  &s.Failure,
+		controlplanev1.RequestsAnnotation:         &s.Requests,
 		controlplanev1.VolumesAnnotation:          &s.Volumes,
 	}
 }
@@ -64,7 +68,6 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 		invalid error
 	)
 
-	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
 	_, state.AcceptDisks = machine.Annotations[controlplanev1.AcceptDisksAnnotation]
 
 	parts := state.fieldsByAnnotation()
@@ -82,6 +85,12 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 			invalid = fmt.Errorf("annotation %s of Machine %s is invalid; correct or remove it: %w", name, machine.Name, err)
 		}
 	}
+
+	if !slices.Contains(state.Unreadable, controlplanev1.RequestsAnnotation) {
+		state.Requests.convert(machine.Annotations, state.Running())
+	}
+
+	state.Abort = state.Requests.Aborting
 
 	// Earlier releases did not store the image that an upgrade replaces.
 	record := &state.Record
@@ -124,6 +133,8 @@ const RemediationSuspended = "ichor-node-operation"
 
 // Store writes the state into a Machine's annotations, and updates the Cluster API annotations that depend on it.
 func (s State) Store(annotations map[string]string) error {
+	s.Requests.Aborting = s.Abort
+
 	for name, part := range s.fieldsByAnnotation() {
 		if reflect.ValueOf(part).Elem().IsZero() {
 			if !slices.Contains(s.Unreadable, name) {
@@ -139,10 +150,6 @@ func (s State) Store(annotations map[string]string) error {
 		}
 
 		annotations[name] = string(value)
-	}
-
-	if !s.Abort {
-		delete(annotations, controlplanev1.AbortOperationAnnotation)
 	}
 
 	if !s.AcceptDisks {

@@ -7,7 +7,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -31,24 +30,22 @@ func (r *run) hooks() {
 		AfterReboot: r.addCronJob("after", `test "$ICHOR_OPERATION $ICHOR_NODE_NAME" = "Reboot `+node+`"`),
 	})
 
-	machine := &clusterv1.Machine{}
 	name := r.MachineOn(node)
 
 	// Later steps need a worker without a pending reboot, even if this one fails.
 	defer func() {
-		r.Patch(machine, name, func() {
-			delete(machine.Annotations, controlplanev1.RebootAnnotation)
-			delete(machine.Annotations, controlplanev1.OperationFailedAnnotation)
-		})
+		r.Request(name, "reboot", "")
+		r.Request(name, "retry", "hooks")
 		r.setHooks(controlplanev1.RebootHooks{})
 		r.settle()
 	}()
 
-	r.Annotate(machine, name, controlplanev1.RebootAnnotation, "hooks")
+	r.Request(name, "reboot", "hooks")
 	r.reportsHook(controlplanev1.OperationStuckReason, `exited with code 3, and its log ends with "Reboot of `+node+` with ********"`)
 	r.Expect(r.hookJobs(nodeops.HookAfterReboot)).To(BeEmpty())
 
-	r.withoutManager(func() { r.Annotate(machine, name, controlplanev1.AbortOperationAnnotation, "hooks") })
+	r.withoutManager(func() {}) // a new manager must find the first Job
+	r.Request(name, "abort", "hooks")
 	r.reportsHook(controlplanev1.OperationFailedReason, "aborted at step BeforeDrainHook")
 	r.Expect(r.hookJobs(nodeops.HookBeforeDrain)).To(ConsistOf(HaveField("Status.Failed", int32(1))))
 	r.Expect(r.hookJobs(nodeops.HookAfterReboot)).To(ConsistOf(HaveField("Status.Succeeded", int32(1))))

@@ -117,8 +117,8 @@ func (r *run) rebootWorkers() {
 	r.setRebuildLimit("0")
 	r.Expect(r.longhorn().Delete(r.Ctx, r.replicaOn(busyClaim, thirdWorker))).To(Succeed())
 
-	r.Annotate(&clusterv1.Machine{}, r.MachineOn(firstWorker), controlplanev1.RebootAnnotation, "longhorn")
-	r.Annotate(&clusterv1.Machine{}, r.MachineOn(secondWorker), controlplanev1.RebootAnnotation, "longhorn")
+	r.Request(r.MachineOn(firstWorker), "reboot", "longhorn")
+	r.Request(r.MachineOn(secondWorker), "reboot", "longhorn")
 
 	degraded := And(HaveField("Reason", controlplanev1.StorageBlockedReason), HaveField("Message", ContainSubstring("claim default/"+busyClaim)))
 

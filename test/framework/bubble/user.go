@@ -10,6 +10,7 @@ import (
 	"net"
 	"regexp"
 	"strings"
+	"testing/synctest"
 	"time"
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -25,6 +26,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/delivery"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -95,19 +97,50 @@ func (c *Cluster) Annotate(prefix, key, value string) {
 	c.EditMachines(prefix, func(m *clusterv1.Machine) { metav1.SetMetaDataAnnotation(&m.ObjectMeta, key, value) })
 }
 
+// Request changes the spec of TalosNodes as the user Operator, and does the work of the webhook.
+func (c *Cluster) Request(prefix string, change func(*controlplanev1.TalosNodeSpec)) {
+	for _, node := range c.Nodes(prefix) {
+		c.request(node.Name(), change)
+	}
+}
+
+// Operator is the user who makes the requests.
+const Operator = "on-call"
+
+func (c *Cluster) request(name string, change func(*controlplanev1.TalosNodeSpec)) {
+	Must(client.IgnoreAlreadyExists(c.API.Create(c.Ctx, delivery.NewNode(Get(c, ClusterName, &clusterv1.Cluster{}), c.Machine(name)))))
+
+	Edit(c, name, &controlplanev1.TalosNode{}, func(node *controlplanev1.TalosNode) {
+		before := node.Spec
+		change(&node.Spec)
+		node.Spec.RequestedBy = delivery.Requesters(&before, &node.Spec, Operator)
+	})
+
+	// An executor that waits at the breakpoint is to find the request delivered.
+	if b := c.breakpoint.Load(); b != nil && b.isReached() {
+		synctest.Wait()
+	}
+}
+
 // RequestReboot requests a new reboot.
 func (c *Cluster) RequestReboot(prefix string) {
-	c.Annotate(prefix, controlplanev1.RebootAnnotation, time.Now().Format(time.TimeOnly))
+	c.Request(prefix, func(spec *controlplanev1.TalosNodeSpec) { spec.Reboot = time.Now().Format(time.TimeOnly) })
 }
 
 // Abort aborts the running operations.
 func (c *Cluster) Abort(prefix string) {
-	c.Annotate(prefix, controlplanev1.AbortOperationAnnotation, "")
+	c.Request(prefix, func(spec *controlplanev1.TalosNodeSpec) { spec.Abort = time.Now().Format(time.StampNano) })
 }
 
-// Retry removes the recorded failures.
+// Retry retries the failed operations.
 func (c *Cluster) Retry() {
-	c.EditMachines("", func(m *clusterv1.Machine) { delete(m.Annotations, controlplanev1.OperationFailedAnnotation) })
+	machines := c.Machines()
+
+	for i := range machines {
+		if m := &machines[i]; metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation) {
+			c.request(m.Name, func(spec *controlplanev1.TalosNodeSpec) { spec.Retry = time.Now().Format(time.StampNano) })
+		}
+	}
 }
 
 // Lock sets the lock label.

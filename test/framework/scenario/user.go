@@ -5,14 +5,17 @@ package scenario
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	. "github.com/onsi/gomega"
 	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
@@ -53,6 +56,16 @@ func (s *Scenario) Annotate(object client.Object, name, key, value string) {
 		metav1.SetMetaDataAnnotation(&meta, key, value)
 		object.SetAnnotations(meta.Annotations)
 	})
+}
+
+// Request sets a field in the spec of a Machine's TalosNode once that exists. An empty value removes the field.
+func (s *Scenario) Request(machine, field, value string) {
+	s.t.Helper()
+
+	node := &controlplanev1.TalosNode{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: machine}}
+	patch := strings.Replace(fmt.Sprintf(`{"spec":{%q:%q}}`, field, value), `""`, "null", 1)
+
+	s.Eventually(func() error { return s.Client.Patch(s.Ctx, node, client.RawPatch(types.MergePatchType, []byte(patch))) }).Should(Succeed())
 }
 
 // StartDeletion deletes an object without waiting.

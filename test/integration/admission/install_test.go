@@ -95,8 +95,11 @@ func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 	})
 }
 
-// Every CRD has exactly one validating webhook, which covers creations and updates and fails closed. Mutating webhooks
-// match only objects without a UID, such as a manifest that replaces a stored object.
+// schemaOnly are the kinds that no config is rendered from, and that their schema validates completely.
+var schemaOnly = []string{"talosconsents", "taloshistories", "talosnodes"}
+
+// Every other CRD has exactly one validating webhook, which covers creations and updates and fails closed. Mutating webhooks
+// match those kinds only without a UID, as in a manifest that replaces a stored object.
 func TestEveryKindHasAValidatingWebhookAndOnlyReplacementsAreMutated(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -104,12 +107,15 @@ func TestEveryKindHasAValidatingWebhookAndOnlyReplacementsAreMutated(t *testing.
 		var kinds, checked []string
 
 		for _, mutating := range p.all("MutatingWebhookConfiguration") {
-			g.Expect(convert[admissionregistrationv1.MutatingWebhookConfiguration](t, mutating).Webhooks).To(HaveEach(
-				HaveField("MatchConditions", ContainElement(HaveField("Expression", "!has(object.metadata.uid)")))))
+			g.Expect(convert[admissionregistrationv1.MutatingWebhookConfiguration](t, mutating).Webhooks).To(HaveEach(Or(
+				HaveField("MatchConditions", ContainElement(HaveField("Expression", "!has(object.metadata.uid)"))),
+				HaveField("Rules", HaveEach(HaveField("Resources", HaveEach(BeElementOf(schemaOnly))))))))
 		}
 
 		for _, crd := range p.all("CustomResourceDefinition") {
-			kinds = append(kinds, strings.TrimSuffix(crd.GetName(), "."+p.group))
+			if plural := strings.TrimSuffix(crd.GetName(), "."+p.group); !slices.Contains(schemaOnly, plural) {
+				kinds = append(kinds, plural)
+			}
 		}
 
 		for _, webhook := range convert[admissionregistrationv1.ValidatingWebhookConfiguration](t, p.one(t, "ValidatingWebhookConfiguration")).Webhooks {

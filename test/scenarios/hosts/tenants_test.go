@@ -60,7 +60,7 @@ func TestOneTeamWorksWhileAnotherBringsOversizedAndSlowInputs(t *testing.T) {
 
 		tcp := &controlplanev1.TalosControlPlane{}
 		noisy.Patch(tcp, "cp", func() { tcp.Spec.NodeOperations.Gates = []controlplanev1.Gate{gate} })
-		noisy.Annotate(&clusterv1.Machine{}, "w", controlplanev1.RebootAnnotation, "1")
+		noisy.Request("w", "reboot", "1")
 		noisy.Eventually(noisy.Summary).Should(HaveField("Message", ContainSubstring(gate.Message)))
 	})
 	noisy.Step("a ticket with a long name is reported", func() {
@@ -76,8 +76,7 @@ func TestOneTeamWorksWhileAnotherBringsOversizedAndSlowInputs(t *testing.T) {
 			Should(And(ContainSubstring("xxx"), Not(ContainSubstring("\x1b"))))
 	})
 	noisy.Step("patches that would expand are reported", func() {
-		machine := &clusterv1.Machine{}
-		noisy.Patch(machine, "w", func() { delete(machine.Annotations, controlplanev1.RebootAnnotation) })
+		noisy.Request("w", "reboot", "")
 		noisy.Create(tenant.RepeatedReference(cluster, bootstrapv1.MachineRoleWorker), tenant.Aliases(cluster, bootstrapv1.MachineRoleControlPlane))
 		noisy.Eventually(func() string { out, _ := noisy.Ichor("plan", "-o", "json"); return out }).
 			Should(And(ContainSubstring("add up to 57600000 bytes"), ContainSubstring("aliases expand to more than the limit")))

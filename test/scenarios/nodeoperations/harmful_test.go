@@ -120,7 +120,7 @@ func (c *cluster) rebootsTheControlPlane() {
 
 	for _, name := range c.controlPlanes {
 		bootIDs[name] = c.Node(name).BootID()
-		c.edit(name, func(meta *metav1.ObjectMeta) { meta.Annotations[controlplanev1.RebootAnnotation] = "1" })
+		c.Request(name, "reboot", "1")
 	}
 
 	for name, before := range bootIDs {

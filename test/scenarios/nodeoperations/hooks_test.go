@@ -62,7 +62,7 @@ func TestHooksSurroundEveryReboot(t *testing.T) {
 		c.upgraded(talos114, "w1")
 	})
 	c.Step("deleting the Machine stops the first hook and waits for the second", func() {
-		c.edit("w2", func(meta *metav1.ObjectMeta) { meta.Annotations[controlplanev1.RebootAnnotation] = "1" })
+		c.Request("w2", "reboot", "1")
 
 		first := c.hookPod(before, "w2", nodeops.KindReboot)
 

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/google/cel-go/cel"
+	"github.com/google/cel-go/common/types/ref"
+	"github.com/google/cel-go/common/types/traits"
 	admissionv1 "k8s.io/api/admission/v1"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -81,7 +83,14 @@ func (w *webhook) compileConditions() {
 }
 
 var celEnv = sync.OnceValues(func() (*cel.Env, error) {
-	return cel.NewEnv(cel.OptionalTypes(), cel.Variable("object", cel.DynType), cel.Variable("oldObject", cel.DynType), cel.Variable("request", cel.DynType))
+	// Of the authorizer, it has only authorizer.requestResource.check(VERB).allowed(), as a lookup in a map.
+	check := cel.BinaryBinding(func(allowed, verb ref.Val) ref.Val { return allowed.(traits.Indexer).Get(verb) })
+	allowed := cel.UnaryBinding(func(verdict ref.Val) ref.Val { return verdict })
+
+	return cel.NewEnv(cel.OptionalTypes(), cel.Variable("object", cel.DynType), cel.Variable("oldObject", cel.DynType), cel.Variable("request", cel.DynType),
+		cel.Variable("authorizer", cel.DynType),
+		cel.Function("check", cel.MemberOverload("check", []*cel.Type{cel.DynType, cel.StringType}, cel.BoolType, check)),
+		cel.Function("allowed", cel.MemberOverload("allowed", []*cel.Type{cel.BoolType}, cel.BoolType, allowed)))
 })
 
 // compile returns nil and sets invalid if it fails.
@@ -114,7 +123,8 @@ func evaluatesTo(value bool, program cel.Program, r *request, operation admissio
 
 	result, _, err := program.Eval(map[string]any{
 		"object": ptr.Deref(object, unstructured.Unstructured{}).Object, "oldObject": ptr.Deref(old, unstructured.Unstructured{}).Object,
-		"request": map[string]any{"userInfo": map[string]any{"username": r.user.Username}, "operation": string(operation), "dryRun": r.dryRun(), "options": r.options},
+		"request":    map[string]any{"userInfo": map[string]any{"username": r.user.Username}, "operation": string(operation), "dryRun": r.dryRun(), "options": r.options},
+		"authorizer": func() any { return map[string]any{"requestResource": r.allowedVerbs()} },
 	})
 
 	return err == nil && result.Value() == value
@@ -138,6 +148,8 @@ func (s *Server) admit(r *request, p phase, operation admissionv1.Operation, obj
 	s.mu.Lock()
 	webhooks := s.webhooks
 	s.mu.Unlock()
+
+	r.allowedVerbs = func() map[string]bool { return s.allowedVerbs(r) }
 
 	for _, w := range webhooks() {
 		if w.phase != p || !w.matches(r, operation, object, old) {

@@ -109,6 +109,19 @@ func (s *Server) authorize(r *request) error {
 		fmt.Errorf("User %q cannot %s resource %q", r.user.Username, r.Verb, path.Join(r.Resource, r.Subresource))) //nolint:staticcheck // The API server's text.
 }
 
+// allowedVerbs reports for each verb that writes whether the user of a request may use it on the same object.
+func (s *Server) allowedVerbs(r *request) map[string]bool {
+	allowed := map[string]bool{}
+
+	for _, verb := range []string{"create", "update", "patch", "delete"} {
+		allowed[verb] = s.allows(r.user, &authorizationv1.ResourceAttributes{
+			Verb: verb, Group: r.APIGroup, Resource: r.Resource, Subresource: r.Subresource, Namespace: r.Namespace, Name: r.Name,
+		})
+	}
+
+	return allowed
+}
+
 func selects(selector *metav1.LabelSelector, object *stored) bool {
 	parsed, err := metav1.LabelSelectorAsSelector(selector)
 

@@ -97,6 +97,9 @@ type request struct {
 
 	// options are the DeleteOptions of a deletion.
 	options map[string]any
+
+	// allowedVerbs returns what the user may do to the object. It is set for admission.
+	allowedVerbs func() map[string]bool
 }
 
 func (r *request) key() types.NamespacedName {

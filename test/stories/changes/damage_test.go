@@ -49,7 +49,7 @@ func TestDamagedRecordHoldsOnlyItsOwnNode(t *testing.T) {
 		c.Expect(bubble.Stores(bubble.SysctlMark)(c.Node("w1"))).To(BeFalse())
 		c.Expect(c.Machine("w1").Annotations).To(HaveKeyWithValue(controlplanev1.OperationFailedAnnotation, bubble.Mistyped))
 
-		c.EditMachines("w1", func(m *clusterv1.Machine) { delete(m.Annotations, controlplanev1.OperationFailedAnnotation) })
+		c.Retry()
 	})
 }
 
@@ -78,13 +78,10 @@ func TestDamagedLeaseEntryIsRebuiltAndItsOperationFinishes(t *testing.T) {
 
 func TestDamagedFailureOfADeletedMachineHoldsOnlyPlannedWork(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
-		discard := func() { // as the retry command does
-			bubble.Must(disruption.UpdateFailedChanges(c.Ctx, c.API, clusterOf(c), func(changes nodeops.FailedChanges) nodeops.FailedChanges {
-				c.Expect(changes).To(HaveKeyWithValue("gone", nodeops.FailedChange{Unreadable: bubble.Mistyped, MachineDeleted: true}))
-				delete(changes, "gone")
-
-				return changes
-			}))
+		discard := func() {
+			c.Expect(disruption.ReadFailedChanges(c.Ctx, c.API, clusterOf(c))).To(
+				HaveKeyWithValue("gone", nodeops.FailedChange{Unreadable: bubble.Mistyped, MachineDeleted: true}))
+			c.Request("cp1", func(spec *controlplanev1.TalosNodeSpec) { spec.Retry += "1" })
 		}
 
 		mistype(c, disruption.FailedChangesName, "gone")

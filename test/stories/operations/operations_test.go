@@ -79,7 +79,7 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 			c.Abort("w1")
 			c.Stops("aborted at step Install")
 			c.Expect(c.Cordoned("w1")).To(BeFalse())
-			c.Expect(c.Machine("w1").Annotations).NotTo(HaveKey(controlplanev1.AbortOperationAnnotation))
+			c.Expect(nodeops.StateOf(c.Machine("w1"))).To(And(HaveField("Abort", false), HaveField("Requests.Abort.By", bubble.Operator)))
 			c.Repair()
 			c.Retry()
 		}),

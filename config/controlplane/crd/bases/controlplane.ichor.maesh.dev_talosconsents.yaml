@@ -77,6 +77,9 @@ spec:
             - clusterName
             - id
             type: object
+            x-kubernetes-validations:
+            - message: 'a consent cannot be changed: delete it, and create another'
+              rule: self == oldSelf
         required:
         - spec
         type: object

@@ -116,7 +116,7 @@ spec:
                     minLength: 1
                     type: string
                   reboot:
-                    description: reboot is the user who set spec.reboot.
+                    description: reboot is the user who set or removed spec.reboot.
                     maxLength: 512
                     minLength: 1
                     type: string

@@ -209,7 +209,6 @@ func (a *assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.
 func (a *assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.Node) string {
 	history := &a.state.History
 	annotations := a.machine.Annotations
-	reboot, rebootRequested := annotations[controlplanev1.RebootAnnotation]
 
 	var takeBackTarget nodeops.ConfigHash
 	if a.takesBack {
@@ -217,7 +216,7 @@ func (a *assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.N
 	}
 
 	return nodeops.Digest(string(node.Active), string(node.Persistent), fmt.Sprint(a.scope.Basis(a.machine),
-		a.machine.UID, a.machine.Generation, a.machine.Labels, scope.NodeInfo(a.machine).KubeletVersion, reboot, rebootRequested,
+		a.machine.UID, a.machine.Generation, a.machine.Labels, scope.NodeInfo(a.machine).KubeletVersion, a.state.Requests.RebootGoal,
 		a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
 		history.HandledRebootRequest, history.InstalledUpgrade != nil, history.LastConfigReboot, a.state.Interrupted(), node.Facts(), takeBackTarget,
 		a.state.Volumes, annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(config),
@@ -276,7 +275,7 @@ func (a *assessor) subject(
 		Input: input, InputErr: errors.Join(seen.Err(), resolveErr, err), Revision: a.scope.Revision, Path: a.scope.Path,
 		Node: node, History: a.state.History, Interrupted: a.state.Interrupted(), KnownVolumes: a.state.Volumes,
 		Annotations: a.machine.Annotations, ProviderID: a.machine.Spec.ProviderID, KubeletVersion: scope.NodeInfo(a.machine).KubeletVersion,
-		ReportConfig: a.reportConfig, TakeBack: a.takesBack,
+		ReportConfig: a.reportConfig, TakeBack: a.takesBack, RebootGoal: a.state.Requests.RebootGoal,
 	}
 
 	if subject.InputErr == nil {

@@ -177,7 +177,7 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 		"the spec changes":        {Given: meanwhile(func(m *clusterv1.Machine) { m.Generation++ }), Want: false},
 		"the Machine is replaced": {Given: scopetest.All(meanwhile(func(*clusterv1.Machine) {}), func(f *scopetest.Fixture) { f.Machine.UID = "earlier" }), Want: false},
 		"the user aborts": {Given: meanwhile(func(m *clusterv1.Machine) {
-			m.Annotations = map[string]string{controlplanev1.AbortOperationAnnotation: ""}
+			m.Annotations = map[string]string{controlplanev1.RequestsAnnotation: `{"aborting":true}`}
 		}), Want: false},
 	}.Check(t, func(f *scopetest.Fixture) { scopetest.Must(f.Client.Create(t.Context(), f.Machine)) }, func(f *scopetest.Fixture) (saved bool) {
 		return storeOf(f).save(t.Context(), observationOf(f), nodeops.State{History: nodeops.History{LastOperation: scopetest.LastID}}) == nil

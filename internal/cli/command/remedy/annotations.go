@@ -3,17 +3,17 @@
 package remedy
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/core/records"
 )
 
 func newRequestID() *string { return new(time.Now().UTC().Format(time.RFC3339Nano)) }
@@ -21,7 +21,7 @@ func newRequestID() *string { return new(time.Now().UTC().Format(time.RFC3339Nan
 // annotate sets an annotation, or removes it if value is nil. It rejects one that comes from a manifest, because the
 // next apply would undo or repeat the request.
 func annotate(ctx context.Context, c client.Client, object client.Object, key string, value *string) error {
-	if manager := serverSideApplierOf(object, key); manager != "" {
+	if manager := records.ApplierOf(object, key); manager != "" {
 		return rejectf("annotation %s of %s comes from a manifest that %s applies: change it there", key, object.GetName(), manager)
 	}
 
@@ -29,20 +29,7 @@ func annotate(ctx context.Context, c client.Client, object client.Object, key st
 }
 
 // InManifest reports whether an annotation comes from a manifest or a template, so that no command can change it.
-func InManifest(object client.Object, key string) bool { return serverSideApplierOf(object, key) != "" }
-
-// serverSideApplierOf returns the field manager that owns an annotation through server-side apply, or "".
-func serverSideApplierOf(object client.Object, key string) string {
-	for _, entry := range object.GetManagedFields() {
-		fields, _ := json.Marshal(entry.FieldsV1) // They were decoded from JSON.
-
-		if entry.Operation == metav1.ManagedFieldsOperationApply && bytes.Contains(fields, []byte(`"f:`+key+`"`)) {
-			return entry.Manager
-		}
-	}
-
-	return ""
-}
+func InManifest(object client.Object, key string) bool { return records.ApplierOf(object, key) != "" }
 
 // patchAnnotation sets an annotation, or removes it if value is nil.
 func patchAnnotation(ctx context.Context, c client.Client, object client.Object, key string, value *string) error {

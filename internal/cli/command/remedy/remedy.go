@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package remedy stores a user's requests to a Cluster's controllers, as the annotations and deletions they act on.
+// Package remedy stores a user's requests to a Cluster's controllers, as the fields, annotations and deletions they act on.
 //
 // It is not pure, and only the CLI imports it.
 package remedy
@@ -50,20 +50,6 @@ type Cluster struct {
 type RejectedError struct{ error }
 
 func rejectf(format string, args ...any) error { return &RejectedError{fmt.Errorf(format, args...)} }
-
-// Abort ends the running operation of a host.
-func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
-	m, err := c.machine(ctx, host)
-	if err != nil {
-		return "", err
-	}
-
-	if !metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationAnnotation) {
-		return "", rejectf("no operation is running on %s", host)
-	}
-
-	return "Requested an abort of the operation on " + host, annotate(ctx, c.Client, m, controlplanev1.AbortOperationAnnotation, new(""))
-}
 
 // AcceptDisks lets a pending change erase the listed volume UUIDs. With none, it accepts the host's current volumes.
 func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) (string, error) {
@@ -142,42 +128,6 @@ func EnableOperations(ctx context.Context, c client.Client, tcp *controlplanev1.
 	}
 
 	return annotate(ctx, c, tcp, controlplanev1.NodeOperationsAnnotation, new(controlplanev1.NodeOperationsEnabledValue))
-}
-
-// Reboot requests one reboot of a host.
-func (c *Cluster) Reboot(ctx context.Context, host string) (string, error) {
-	m, err := c.machine(ctx, host)
-	if err != nil {
-		return "", err
-	}
-
-	return "Requested a reboot of " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequestID())
-}
-
-// CancelReboot cancels the request to reboot a host.
-func (c *Cluster) CancelReboot(ctx context.Context, host string) (string, error) {
-	m, err := c.machine(ctx, host)
-	if err != nil {
-		return "", err
-	}
-
-	if state, _ := nodeops.StateOf(m); state.Record.Work.Kind == nodeops.KindReboot {
-		return "", rejectf("the reboot of %s has started: to end it, use the abort command", host)
-	}
-
-	if !RebootRequested(m) {
-		return "No reboot of " + host + " is requested", nil
-	}
-
-	return "Canceled the request to reboot " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, nil)
-}
-
-// RebootRequested reports whether a Machine has a request to reboot that has not been served.
-func RebootRequested(m *clusterv1.Machine) bool {
-	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
-	request, requested := m.Annotations[controlplanev1.RebootAnnotation]
-
-	return requested && nodeops.RebootGoal(request) != state.History.HandledRebootRequest
 }
 
 // Replace deletes the Machine of a host.

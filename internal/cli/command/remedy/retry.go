@@ -4,29 +4,31 @@ package remedy
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/delivery"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Retry clears the failed or postponed operation of a host, or of all hosts if host is empty. It also reboots a node
-// whose boot has failed, because Talos starts a failed service only at boot. Having nothing to retry is not an error.
+// Retry requests a retry of the failed or postponed operation of a host, or of all hosts if host is empty. Having nothing
+// to retry is not an error.
 func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 	machines, err := c.machines(ctx, host)
 	if err != nil {
+		return "", err
+	}
+
+	if err := c.preview(ctx, machines); err != nil {
 		return "", err
 	}
 
@@ -36,13 +38,13 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 		m := &machines[i]
 		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 		failed := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation)
-		needsReboot := bootFailed(m, state)
+		needsReboot := delivery.BootFailed(m, &state)
 
 		if !failed && !needsReboot && state.History.Postponed == nil {
 			continue
 		}
 
-		if err := c.retry(ctx, m, needsReboot); err != nil {
+		if err := c.request(ctx, m, "retry", newRequestID()); err != nil {
 			return "", err
 		}
 
@@ -55,19 +57,11 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 		notes = append(notes, whatRetryDoes(consent.HostOf(m), state)...)
 	}
 
-	if host == "" {
-		deleted, err := c.retryDeleted(ctx)
-		if err != nil {
-			return "", err
-		}
-
-		if len(retried) == 0 && len(deleted) > 0 {
-			return "Ended the failure of the deleted Machine " + prose.Names(deleted), nil
-		}
-	}
-
-	if len(retried) == 0 {
-		return "No failed or postponed operation is left to retry", nil
+	switch {
+	case len(retried) == 0 && host == "":
+		return c.retryDeleted(ctx, machines)
+	case len(retried) == 0:
+		return nothingToRetry, nil
 	}
 
 	slices.Sort(notes)
@@ -75,66 +69,30 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 	return strings.Join(append([]string{"Requested a retry on " + prose.Names(retried)}, slices.Compact(notes)...), "\n"), nil
 }
 
-// retryDeleted removes the failures that deleted Machines have left behind, and returns their names.
-func (c *Cluster) retryDeleted(ctx context.Context) (deleted []string, _ error) {
-	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		return disruption.UpdateFailedChanges(ctx, c.Client, c.Cluster, func(changes nodeops.FailedChanges) nodeops.FailedChanges {
-			deleted = nil
+const nothingToRetry = "No failed or postponed operation is left to retry"
 
-			for machine, change := range changes {
-				if change.MachineDeleted {
-					deleted = append(deleted, machine)
-					delete(changes, machine)
-				}
-			}
+// retryDeleted ends the failures that deleted Machines have left behind, which a retry on any node does.
+func (c *Cluster) retryDeleted(ctx context.Context, machines []clusterv1.Machine) (string, error) {
+	changes, err := disruption.ReadFailedChanges(ctx, c.Client, c.Cluster)
+	maps.DeleteFunc(changes, func(_ string, change nodeops.FailedChange) bool { return !change.MachineDeleted })
 
-			return changes
-		})
-	})
+	result := "Ended the failure of the deleted Machine " + prose.Names(slices.Sorted(maps.Keys(changes)))
 
-	return slices.Sorted(slices.Values(deleted)), err
-}
-
-func (c *Cluster) retry(ctx context.Context, m *clusterv1.Machine, reboots bool) error {
-	if reboots {
-		if err := annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequestID()); err != nil {
-			return err
-		}
+	switch {
+	case apierrors.IsForbidden(err): // An operator reads no ConfigMap.
+		result = "No node has a failed or postponed operation. Ended any failure of a deleted Machine"
+	case err != nil:
+		return "", err
+	case len(changes) == 0:
+		return nothingToRetry, nil
 	}
 
-	if err := patchAnnotation(ctx, c.Client, m, controlplanev1.OperationFailedAnnotation, nil); err != nil {
-		return err
+	i := slices.IndexFunc(machines, func(m clusterv1.Machine) bool { return nodeops.Covers(&m) && m.DeletionTimestamp.IsZero() })
+	if i < 0 {
+		return "", rejectf("a retry needs a node, and Cluster %s has none: try again once it has a Machine", c.Cluster.Name)
 	}
 
-	if err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { return c.endPostponement(ctx, m) }); err != nil {
-		return fmt.Errorf("end the postponement of Machine %s: %w", m.Name, err)
-	}
-
-	return nil
-}
-
-// endPostponement removes one field from the Machine's history. It edits raw JSON to keep other releases' fields.
-func (c *Cluster) endPostponement(ctx context.Context, m *clusterv1.Machine) error {
-	const field = "postponed"
-
-	if err := c.Client.Get(ctx, client.ObjectKeyFromObject(m), m); err != nil {
-		return err
-	}
-
-	var history map[string]json.RawMessage
-
-	_ = json.Unmarshal([]byte(m.Annotations[controlplanev1.OperationHistoryAnnotation]), &history) // An error leaves no field.
-	if history[field] == nil {
-		return nil
-	}
-
-	delete(history, field)
-
-	before := m.DeepCopy()
-	encoded, _ := json.Marshal(history) // It was decoded from JSON.
-	m.Annotations[controlplanev1.OperationHistoryAnnotation] = string(encoded)
-
-	return c.Client.Patch(ctx, m, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	return result, c.request(ctx, &machines[i], "retry", newRequestID())
 }
 
 // whatRetryDoes describes the extra steps before the next attempt, such as pulling images again or rebooting.
@@ -150,13 +108,4 @@ func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 	}
 
 	return sentences
-}
-
-// bootFailed reports whether a node needs a reboot: its operation is stuck waiting for readiness after the boot, or has
-// ended on a control-plane node with its cleanup pending, which shows that the Kubernetes API is down.
-func bootFailed(m *clusterv1.Machine, state nodeops.State) bool {
-	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
-	leftDown := state.CleanupPending() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
-
-	return stuck || leftDown
 }

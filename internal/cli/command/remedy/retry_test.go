@@ -6,27 +6,24 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
-	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
-	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// A failed change stays recorded after its Machine is deleted. Retry without a Machine name must clear that record,
-// once, and leave the record that is marked Stuck.
+// A failed change stays recorded after its Machine is deleted. Without a Machine's name, retry must have another node
+// carry the request. A record that is only marked Stuck needs none.
 func TestRetryEndsTheFailureOfADeletedMachineThatNoOtherHasTakenOver(t *testing.T) {
 	g := NewWithT(t)
-	api := fake.NewClientBuilder().WithScheme(launch.NewScheme()).Build()
-	cluster := &remedy.Cluster{Client: api, Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "c"}}}
+	target := newTarget(newWorker(nil))
+	record := func(changes nodeops.FailedChanges) {
+		g.Expect(disruption.UpdateFailedChanges(t.Context(), target.Client, target.Cluster, func(nodeops.FailedChanges) nodeops.FailedChanges { return changes })).To(Succeed())
+	}
 
-	g.Expect(disruption.UpdateFailedChanges(t.Context(), api, cluster.Cluster, func(nodeops.FailedChanges) nodeops.FailedChanges {
-		return nodeops.FailedChanges{"gone": {MachineDeleted: true}, "stuck": {Stuck: true}}
-	})).To(Succeed())
+	record(nodeops.FailedChanges{"stuck": {Stuck: true}})
+	g.Expect(target.Retry(t.Context(), "")).To(Equal("No failed or postponed operation is left to retry"))
 
-	g.Expect(cluster.Retry(t.Context(), "")).To(Equal("Ended the failure of the deleted Machine gone"))
-	g.Expect(cluster.Retry(t.Context(), "")).To(Equal("No failed or postponed operation is left to retry"))
+	record(nodeops.FailedChanges{"gone": {MachineDeleted: true}, "stuck": {Stuck: true}})
+	g.Expect(target.Retry(t.Context(), "")).To(Equal("Ended the failure of the deleted Machine gone"))
+	g.Expect(specOf(t, target).Retry).NotTo(BeEmpty())
 }

@@ -54,7 +54,7 @@ func TestStoppedRolloutLeavesTimeForARepairAndForDeferredCleanup(t *testing.T) {
 	}{
 		"cleanup is deferred":   {nodeops.State{Failure: failed, History: nodeops.History{DeferredCleanup: &nodeops.Record{}}}, map[string]string{}},
 		"cleanup runs":          {nodeops.State{Failure: failed, Record: nodeops.Record{CleanupOnly: true}}, map[string]string{}},
-		"a reboot is requested": {nodeops.State{Failure: failed}, map[string]string{controlplanev1.RebootAnnotation: "now"}},
+		"a reboot is requested": {nodeops.State{Failure: failed, Requests: nodeops.Requests{RebootGoal: "now"}}, map[string]string{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := snapshot{machines: make([]clusterv1.Machine, 1)}

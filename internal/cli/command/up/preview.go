@@ -253,11 +253,11 @@ func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {
 	}
 }
 
-// rebootRequests are the paths of the annotations that reach Machines, by kind.
+// rebootRequests are the paths of the template annotations that reach Machines, by kind. The manager converts a
+// retired reboot annotation from there.
 var rebootRequests = map[string][]string{
-	machineconfig.KindMachine: {"metadata", "annotations"},
-	kindDeployment:            {"spec", "template", "metadata", "annotations"},
-	kindControlPlane:          {"spec", "machineTemplate", "metadata", "annotations"},
+	kindDeployment:   {"spec", "template", "metadata", "annotations"},
+	kindControlPlane: {"spec", "machineTemplate", "metadata", "annotations"},
 }
 
 func (p *preview) addRebootRequests(c *changes, now snapshot) {

@@ -162,7 +162,7 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 	// An upgrade that is already installed, and a requested reboot, need confirmation despite the edit.
 	installed := nodeops.State{History: nodeops.History{InstalledUpgrade: &nodeops.InstalledUpgrade{Work: nodeops.Work{Target: pending[0].Target}}}}
 	now.machines[worker].Annotations = map[string]string{}
-	now.machines[cp].Annotations = map[string]string{controlplanev1.RebootAnnotation: "requested"}
+	now.machines[cp].Annotations = map[string]string{controlplanev1.RequestsAnnotation: `{"rebootGoal":"requested"}`}
 	g.Expect(installed.Store(now.machines[worker].Annotations)).To(Succeed())
 
 	p, text = previewOf("v1.13.7", now)

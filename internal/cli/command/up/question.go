@@ -106,7 +106,7 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 		m := &s.machines[i]
 		host := consent.HostOf(m)
 
-		if disruptions.Has(consent.Reboots, host) && remedy.RebootRequested(m) && !remedy.InManifest(m, controlplanev1.RebootAnnotation) {
+		if disruptions.Has(consent.Reboots, host) && remedy.RebootRequested(m) {
 			lines += "\nTo cancel the request to reboot " + host + ", run " + prose.Command("reboot", host, "--cancel")
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/delivery"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
@@ -45,6 +46,7 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 		s           snapshot
 		deployments clusterv1.MachineDeploymentList
 		machines    clusterv1.MachineList
+		nodes       controlplanev1.TalosNodeList
 		hosts       infrastructurev1.TalosHostList
 	)
 
@@ -56,12 +58,16 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 	namespace := client.InNamespace(cluster.Namespace)
 	err := errors.Join(
 		client.IgnoreNotFound(r.reader.Get(ctx, client.ObjectKeyFromObject(r.Folder.controlPlane), &s.controlPlane)),
-		r.reader.List(ctx, &deployments, namespace), r.reader.List(ctx, &machines, namespace), r.reader.List(ctx, &hosts, namespace))
+		r.reader.List(ctx, &deployments, namespace), r.reader.List(ctx, &machines, namespace), r.reader.List(ctx, &hosts, namespace),
+		r.reader.List(ctx, &nodes, namespace))
 
 	plan, planErr := disruption.PlanOf(ctx, r.reader, cluster, &s.controlPlane)
 	lease, leaseErr := disruption.Read(ctx, r.reader, cluster)
 
-	if err := cmp.Or(err, planErr, leaseErr); err != nil {
+	// A command may have stored a request while no manager ran.
+	previewErr := delivery.Preview(machines.Items, nodes.Items)
+
+	if err := cmp.Or(err, planErr, leaseErr, previewErr); err != nil {
 		return s, fmt.Errorf("read Cluster %s: %w", cluster.Name, err)
 	}
 

@@ -66,7 +66,9 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 			continue
 		}
 
-		running := assess.Subject{Node: node, History: state.History, Annotations: machine.Annotations, ProviderID: machine.Spec.ProviderID}
+		running := assess.Subject{
+			Node: node, History: state.History, RebootGoal: state.Requests.RebootGoal, Annotations: machine.Annotations, ProviderID: machine.Spec.ProviderID,
+		}
 		if info := machine.Status.NodeInfo; info != nil {
 			running.KubeletVersion = info.KubeletVersion
 		}

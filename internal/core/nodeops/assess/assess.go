@@ -19,6 +19,9 @@ type Subject struct {
 	Node    nodeops.Node
 	History nodeops.History
 
+	// RebootGoal identifies the last requested reboot. It is empty if there is none.
+	RebootGoal nodeops.Goal
+
 	// FromFiles is true if Node is what earlier manifests specify, so that its boot loader is unknown.
 	FromFiles bool
 
@@ -179,19 +182,12 @@ func (a *assessor) mustTakeBack() bool {
 	return a.TakeBack && mayChangeConfig && !superseded
 }
 
-// reboot returns the reboot that the Machine's annotation requests, or no work if there is no request or it is handled.
+// reboot returns the requested reboot, or no work if there is no request or it is handled.
 func (a *assessor) reboot() nodeops.Work {
-	request, requested := a.Annotations[controlplanev1.RebootAnnotation]
-	if !requested {
-		a.Goals[nodeops.KindReboot] = ""
-
-		return nodeops.Work{}
-	}
-
-	goal := nodeops.RebootGoal(request)
+	goal := a.RebootGoal
 	a.Goals[nodeops.KindReboot] = goal
 
-	if goal == a.History.HandledRebootRequest {
+	if goal == "" || goal == a.History.HandledRebootRequest {
 		return nodeops.Work{}
 	}
 

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
@@ -165,7 +164,7 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 // (nothing restarts) to a reboot, because the impact determines its steps and checks.
 func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 	raiseWithKernelArguments := func(s *assess.Subject) { addKernelArgs(s); bootWithDesiredConfig(s); raiseTalos(s) }
-	requestReboot := func(s *assess.Subject) { s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "once"} }
+	requestReboot := func(s *assess.Subject) { s.RebootGoal = nodeops.RebootGoal("once") }
 
 	for name, test := range map[string]struct {
 		change  func(*assess.Subject)

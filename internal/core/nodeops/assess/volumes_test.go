@@ -189,7 +189,7 @@ func TestNodeThatHasLostAVolumeRebootsOnlyOnRequest(t *testing.T) {
 			g.Expect(got.Work).To(BeZero())
 			g.Expect(got.Problem.Reason).To(Equal(controlplanev1.VolumeLostReason))
 
-			s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "1"}
+			s.RebootGoal = "1"
 			g.Expect(assess.Assess(*s).Work.Kind).To(Equal(test.onRequest))
 		})
 	}
@@ -211,7 +211,7 @@ func TestMessageSaysWhyARequestedRebootWaits(t *testing.T) {
 			g := NewWithT(t)
 			s := upToDate(bundle)
 			s.Node.Volumes = test.statuses
-			s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "1"}
+			s.RebootGoal = "1"
 
 			got := assess.Assess(*s)
 			g.Expect(got.Work).To(BeZero())

@@ -1,5 +1,3 @@
-# Keeps Ichor's annotations, labels and finalizers when an object is replaced with its manifest, as by kubectl replace or Argo CD's
-# Replace=true. No other request reaches the webhook, so no other fails while the manager is down.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -7,6 +5,8 @@ metadata:
   annotations:
     cert-manager.io/inject-ca-from: CERTIFICATE_NAMESPACE/CERTIFICATE_NAME
 webhooks:
+# Keeps Ichor's annotations, labels and finalizers when an object is replaced with its manifest, as by kubectl replace or Argo CD's
+# Replace=true. No other request reaches the webhook, so no other fails while the manager is down.
 - name: keep-records.controlplane.ichor.maesh.dev
   admissionReviewVersions: [v1]
   clientConfig:
@@ -29,3 +29,28 @@ webhooks:
     expression: >-
       (has(oldObject.metadata.annotations) && oldObject.metadata.annotations.exists(key, key.matches('ichor[.]maesh[.]dev/|/ichor-'))) ||
       (has(oldObject.metadata.finalizers) && oldObject.metadata.finalizers.exists(key, key.contains('ichor.maesh.dev/')))
+# Records who has made a request. Creations and changes of the status do not reach the webhook.
+- name: requested-by.controlplane.ichor.maesh.dev
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service: {name: webhook-service, namespace: system, path: /requested-by}
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - {operations: [UPDATE], apiGroups: [controlplane.ichor.maesh.dev], apiVersions: [v1alpha1], resources: [talosnodes]}
+  matchConditions:
+  - name: changes-the-spec
+    expression: has(object.spec) != has(oldObject.spec) || (has(object.spec) && object.spec != oldObject.spec)
+# Records who has given a consent.
+- name: accepted-by.controlplane.ichor.maesh.dev
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service: {name: webhook-service, namespace: system, path: /accepted-by}
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - {operations: [CREATE], apiGroups: [controlplane.ichor.maesh.dev], apiVersions: [v1alpha1], resources: [talosconsents]}

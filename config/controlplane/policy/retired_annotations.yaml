@@ -1,0 +1,39 @@
+# Earlier releases took requests and consents in annotations. The manager converts those that are stored, and this policy names the
+# replacement of a new one. It exempts the managers that copy annotations from a Machine template, which would otherwise stall.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: retired-annotations
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [cluster.x-k8s.io]
+      apiVersions: ["*"]
+      operations: [UPDATE]
+      resources: [machines]
+  matchConditions:
+  - name: by-a-user
+    expression: "!request.userInfo.username.matches('^system:serviceaccount:[^:]+:(capi|ichor-controlplane)-manager$')"
+  validations:
+  - expression: >-
+      ['controlplane.ichor.maesh.dev/reboot'].all(key,
+      !object.metadata.?annotations[?key].hasValue() || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+    message: >-
+      the annotation reboot is retired. Set spec.reboot of the TalosNode, or run 'clusterctl ichor reboot HOST'
+    reason: Forbidden
+  - expression: >-
+      ['controlplane.ichor.maesh.dev/abort-operation'].all(key,
+      !object.metadata.?annotations[?key].hasValue() || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+    message: >-
+      the annotation abort-operation is retired. Set spec.abort of the TalosNode, or run 'clusterctl ichor abort HOST'
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: retired-annotations
+spec:
+  policyName: retired-annotations
+  validationActions:
+  - Deny
