@@ -98,7 +98,7 @@ Secrets are never shown unless --show-secrets is given.`,
 		return fmt.Errorf("%w (see '%s --help')", err, command.CommandPath())
 	})
 
-	withDir := func(each *cobra.Command) *cobra.Command { return withDirFlag(version, each) }
+	withDir := func(each *cobra.Command) *cobra.Command { return withDirFlag(version, namingRole(each)) }
 
 	addGroup(command, "Check manifests and configs",
 		withDir(newValidateCommand(streams)),

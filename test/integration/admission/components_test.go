@@ -248,7 +248,12 @@ func TestViewerAndEditorRolesCoverEveryKindAndAreNotAggregated(t *testing.T) {
 
 			g.Expect(p.all("ClusterRole")).To(ContainElement(HaveField("GetName()", HaveSuffix(suffix)), &roles))
 			g.Expect(roles[0].GetLabels()).NotTo(HaveKey(ContainSubstring("aggregate-to")))
-			g.Expect(convert[rbacv1.ClusterRole](t, roles[0]).Rules).To(ConsistOf(And(HaveField("Resources", ConsistOf(kinds)), HaveField("Verbs", strings.Fields(verbs)))))
+			g.Expect(convert[rbacv1.ClusterRole](t, roles[0]).Rules).To(ContainElement(And(HaveField("Resources", ConsistOf(kinds)), HaveField("Verbs", strings.Fields(verbs)))))
+
+			// Whatever else a role covers, it only reads.
+			g.Expect(convert[rbacv1.ClusterRole](t, roles[0]).Rules).To(HaveEach(Or(
+				HaveField("Resources", ConsistOf(kinds)),
+				And(HaveField("Verbs", HaveEach(BeElementOf("get", "list", "watch"))), HaveField("Resources", Not(ContainElement("secrets")))))))
 		}
 	})
 }

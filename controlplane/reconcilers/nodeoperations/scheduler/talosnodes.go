@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -25,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/delivery"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 )
@@ -58,7 +58,7 @@ func (s nodeWriter) writesFor(ctx context.Context, v *clusterView, rows []schedu
 	for i := range nodes {
 		stored[nodes[i].Name] = &nodes[i]
 
-		if machine := v.machineByName[nodes[i].Name]; !ownedBy(&nodes[i], machine) {
+		if machine := v.machineByName[nodes[i].Name]; !delivery.BelongsTo(&nodes[i], machine) {
 			first = append(first, s.retire(&nodes[i], machine))
 		}
 	}
@@ -105,11 +105,6 @@ func (s nodeWriter) reportsOf(v *clusterView, rows []schedule.Row, stored map[st
 	return reports
 }
 
-// ownedBy reports whether a TalosNode belongs to a Machine, which may be nil, and not to an earlier one of that name.
-func ownedBy(node *controlplanev1.TalosNode, machine *clusterv1.Machine) bool {
-	return machine != nil && slices.ContainsFunc(node.OwnerReferences, func(owner metav1.OwnerReference) bool { return owner.UID == machine.UID })
-}
-
 // retire deletes a TalosNode whose Machine is gone, and records that deletion first. namesake is the Machine that has its
 // name now, if any. That may be the same one, restored from a backup.
 func (s nodeWriter) retire(node *controlplanev1.TalosNode, namesake *clusterv1.Machine) write {
@@ -134,7 +129,7 @@ func (s nodeWriter) retire(node *controlplanev1.TalosNode, namesake *clusterv1.M
 func (s nodeWriter) reportNode(report schedule.NodeReport, stored *controlplanev1.TalosNode) []write {
 	if stored == nil {
 		return []write{func(ctx context.Context) error {
-			node := NewTalosNode(s.Cluster, report.Object)
+			node := delivery.NewNode(s.Cluster, report.Object)
 			if err := s.Client.Create(ctx, node); err != nil {
 				return fmt.Errorf("create TalosNode %s: %w", node.Name, err)
 			}
@@ -143,30 +138,11 @@ func (s nodeWriter) reportNode(report schedule.NodeReport, stored *controlplanev
 		}}
 	}
 
-	if !ownedBy(stored, report.Object) {
+	if !delivery.BelongsTo(stored, report.Object) {
 		return nil
 	}
 
 	return s.update(stored, report.Status(&stored.Status, s.Clock.Now()))
-}
-
-// NewTalosNode returns the TalosNode of a Machine. The Cluster owns it too, so that it outlives the Machine until the
-// deletion is in the history.
-func NewTalosNode(cluster *clusterv1.Cluster, machine *clusterv1.Machine) *controlplanev1.TalosNode {
-	node := &controlplanev1.TalosNode{ObjectMeta: metav1.ObjectMeta{
-		Namespace: cluster.Namespace, Name: machine.Name,
-		Labels: map[string]string{clusterv1.ClusterNameLabel: cluster.Name},
-		OwnerReferences: []metav1.OwnerReference{
-			{APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID},
-			{APIVersion: clusterv1.GroupVersion.String(), Kind: "Machine", Name: machine.Name, UID: machine.UID},
-		},
-	}}
-
-	if util.IsControlPlaneMachine(machine) {
-		node.Labels[clusterv1.MachineControlPlaneLabel] = ""
-	}
-
-	return node
 }
 
 func (s nodeWriter) update(stored *controlplanev1.TalosNode, status controlplanev1.TalosNodeStatus) []write {

@@ -5,10 +5,12 @@ package analysis
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
@@ -101,7 +103,7 @@ func Staleness(ctx context.Context, c client.Reader, leader string, now time.Tim
 
 	lease := &coordinationv1.Lease{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, lease); client.IgnoreNotFound(err) != nil {
-		return "", err
+		return "", outsideNamespace(err)
 	}
 
 	when := "lately"
@@ -117,4 +119,13 @@ func Staleness(ctx context.Context, c client.Reader, leader string, now time.Tim
 
 	return "No manager has looked at this cluster " + when + ", so nothing is applied or taken back. Check the Pods in namespace " + namespace +
 		"; docs/how-to/self-managed.md repairs a node without them", nil
+}
+
+// outsideNamespace replaces the denial of a read that no RoleBinding in the Cluster's namespace can allow with its remedy.
+func outsideNamespace(err error) error {
+	if apierrors.IsForbidden(err) {
+		return errors.New("that needs a ClusterRoleBinding of the ClusterRole ichor-controlplane-installation-reader")
+	}
+
+	return err
 }

@@ -45,7 +45,7 @@ func ExtensionWarning(ctx context.Context, c client.Reader, cluster *clusterv1.C
 
 	configs := &runtimev1.ExtensionConfigList{}
 	namespace := &corev1.Namespace{}
-	if err := errors.Join(c.List(ctx, configs), c.Get(ctx, client.ObjectKey{Name: cluster.Namespace}, namespace)); err != nil {
+	if err := errors.Join(outsideNamespace(c.List(ctx, configs)), c.Get(ctx, client.ObjectKey{Name: cluster.Namespace}, namespace)); err != nil {
 		return fmt.Sprintf(unknown, err)
 	}
 

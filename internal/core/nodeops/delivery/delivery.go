@@ -34,22 +34,29 @@ type Decision struct {
 	Reboot string
 }
 
-// NewNode returns the TalosNode of a Machine, without requests.
+// NewNode returns the TalosNode of a Machine, without requests. The Cluster owns it too, so that it outlives the Machine
+// until the deletion is in the history.
 func NewNode(cluster *clusterv1.Cluster, machine *clusterv1.Machine) *controlplanev1.TalosNode {
 	version := clusterv1.GroupVersion.String()
 
-	return &controlplanev1.TalosNode{ObjectMeta: metav1.ObjectMeta{
+	node := &controlplanev1.TalosNode{ObjectMeta: metav1.ObjectMeta{
 		Namespace: machine.Namespace, Name: machine.Name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster.Name},
 		OwnerReferences: []metav1.OwnerReference{
 			{APIVersion: version, Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID},
 			{APIVersion: version, Kind: "Machine", Name: machine.Name, UID: machine.UID},
 		},
 	}}
+
+	if util.IsControlPlaneMachine(machine) {
+		node.Labels[clusterv1.MachineControlPlaneLabel] = ""
+	}
+
+	return node
 }
 
-// BelongsTo reports whether a TalosNode is that of a Machine, and not that of an earlier one with the same name.
+// BelongsTo reports whether a TalosNode is that of a Machine, and not that of an earlier one with the same name. Either may be nil.
 func BelongsTo(node *controlplanev1.TalosNode, machine *clusterv1.Machine) bool {
-	return node != nil && slices.ContainsFunc(node.OwnerReferences, func(owner metav1.OwnerReference) bool {
+	return node != nil && machine != nil && slices.ContainsFunc(node.OwnerReferences, func(owner metav1.OwnerReference) bool {
 		return owner.Kind == "Machine" && owner.Name == machine.Name && owner.UID == machine.UID
 	})
 }
