@@ -180,7 +180,7 @@ func (s State) entryOf(record *Record, previous *State, c *Circumstances) contro
 // and work that is on the node without a proof of health from work that was given up.
 func (s State) resultOf(record *Record, previous *State, c *Circumstances) (result, cause string) {
 	if record.Aborted || previous.Abort {
-		return "Aborted", s.Failure.Message
+		return OutcomeAborted, s.Failure.Message
 	}
 
 	switch result = s.Outcome(record.Work); {
@@ -193,7 +193,7 @@ func (s State) resultOf(record *Record, previous *State, c *Circumstances) (resu
 	case result == OutcomeSucceeded, result == OutcomeReverted:
 		return result, ""
 	case s.hasEffect(&record.Work, c.Node):
-		return "Unverified", cmp.Or(s.History.Warning, "the work is done, but the node has not passed all checks")
+		return OutcomeUnverified, cmp.Or(s.History.Warning, "the work is done, but the node has not passed all checks")
 	default:
 		return result, s.whyAbandoned(record, c)
 	}

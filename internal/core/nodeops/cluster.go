@@ -63,6 +63,9 @@ type Machine struct {
 	// Unjoined is true if the Machine has no Node, and its node is not ready. It serves nothing that an operation could interrupt.
 	Unjoined bool
 
+	// Joining is the result of the function Joining.
+	Joining bool
+
 	// Unhealthy is why the node is unreachable, not ready or under pressure, or empty.
 	Unhealthy string
 

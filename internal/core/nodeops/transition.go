@@ -145,6 +145,10 @@ const (
 	OutcomeReverted  = "Reverted"
 	OutcomeFailed    = "Failed"
 	OutcomePostponed = "Postponed"
+
+	// Only the history has these.
+	OutcomeAborted    = "Aborted"
+	OutcomeUnverified = "Unverified"
 )
 
 // Outcome names the result of the work that has just ended.

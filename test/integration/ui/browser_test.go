@@ -26,11 +26,11 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/webui"
 )
 
-var screenshots = flag.String("screenshots", "", "directory for screenshots of each page, in light and dark, at two widths")
+var screenshots = flag.String("screenshots", "", "directory for screenshots of each page, in light and dark, at three widths")
 
 var waitTimeout = flag.Duration("wait-timeout", 3*time.Minute, "how long a browser waits for each change of a page")
 
-const narrow, wide, height = 1024, 1440, 800
+const phone, narrow, wide, height = 400, 1024, 1440, 800
 
 // browser is a headless Chromium that has opened the URL of a ui command.
 type browser struct {
@@ -229,7 +229,7 @@ func (b *browser) checkPage(name string) {
 		return
 	}
 
-	for _, width := range []int64{wide, narrow} {
+	for _, width := range []int64{phone, wide, narrow} {
 		for _, scheme := range []string{"dark", "light"} {
 			b.prefer(scheme)
 			b.do(chromedp.EmulateViewport(width, height))
@@ -239,6 +239,28 @@ func (b *browser) checkPage(name string) {
 			b.Expect(os.WriteFile(filepath.Join(*screenshots, fmt.Sprintf("%s-%s-%d.png", name, scheme, width)), picture, 0o600)).To(Succeed())
 		}
 	}
+}
+
+// checkStatusComesFirst checks, at the width of a phone, that no part of a row or of the title precedes its status, and
+// that no row needs scrolling.
+func (b *browser) checkStatusComesFirst(name string) {
+	b.t.Helper()
+
+	b.Expect(b.eval(`[...document.querySelectorAll("#clusters, #hosts, #nodes, #etcd, #history, #events, #verdicts")]
+		.flatMap((panel) => [...panel.querySelectorAll("tbody tr:not(.group)")]).concat([...document.querySelectorAll(".title:has(.status)")])
+		.filter((row) => {
+			const status = row.querySelector(".status").getBoundingClientRect();
+			const parts = [...row.children].map((each) => each.getBoundingClientRect()).filter((box) => box.width > 0);
+
+			return status.right > innerWidth || parts.some((box) => box.right > innerWidth || box.left < status.left || box.bottom <= status.top);
+		}).map((row) => row.innerText)`)).To(BeEmpty(), "on %s, the status does not come first", name)
+}
+
+// green returns the elements that are drawn in the color of a healthy status.
+func (b *browser) green() (string, error) {
+	return b.eval(`((green) => [...document.querySelectorAll("main .ok, main progress")]
+		.filter((each) => getComputedStyle(each).getPropertyValue("--ok") === green).map((each) => each.innerText || each.localName)
+	)(getComputedStyle(document.documentElement).getPropertyValue("--ok"))`)
 }
 
 func (b *browser) prefer(scheme string) {

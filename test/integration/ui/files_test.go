@@ -215,12 +215,13 @@ func TestInputSurvivesALookAtAnotherPage(t *testing.T) {
 }
 
 func usePhone(b *browser) {
-	b.do(chromedp.EmulateViewport(400, height))
+	b.do(chromedp.EmulateViewport(phone, height))
 	defer b.do(chromedp.EmulateViewport(narrow, height))
 
 	for _, path := range []string{"/", demoCluster, demoCluster + "/machines/demo-storage-1", demoCluster + "/storage", demoCluster + "/try?kind=SysctlConfig"} {
 		b.open(path)
 		b.Expect(b.eval("document.documentElement.scrollWidth > document.documentElement.clientWidth")).To(Equal("false"), "%s is too wide", path)
+		b.checkStatusComesFirst(path)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
 	. "github.com/onsi/gomega"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/plantest"
@@ -55,6 +57,11 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: name}
 	w.Expect(w.Client.Create(w.Ctx, cluster)).To(Succeed())
 
+	w.Expect(history.Append(w.Ctx, w.Client, cluster, controlplanev1.HistoryEntry{
+		ID: "1", Kind: "Upgrade", Machine: "worker", StartTime: metav1.Now(), EndTime: metav1.Now(), DownSeconds: 90, Result: nodeops.OutcomeSucceeded,
+		Description: "upgrade Talos from v1.14.1 to v1.14.2", Cause: "TalosClusterConfig published: Talos v1.14.2",
+	})).To(Succeed())
+
 	publish := func(unhealthy string) {
 		w.Expect(plantest.Store(w.Ctx, w.Client, cluster, schedule.Plan{
 			Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason, Message: "All nodes are up to date", Leader: lease.Namespace + "/" + name},
@@ -77,6 +84,12 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 
 	publish("")
 	b.sees("#summary .ok, #nodes .ok, #summary [data-notice]", "^Up to date Up to date$")
+	b.Expect(b.green()).To(ContainSubstring("Succeeded"))
+
+	b.do(chromedp.EmulateViewport(phone, height))
+	b.checkStatusComesFirst("the Cluster's page")
+	b.do(chromedp.EmulateViewport(narrow, height))
+	b.checkPage("published")
 
 	// While the connection to the API server is silent, the page is marked stale and nothing is green.
 	func() {
@@ -88,6 +101,7 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 		// A client gives up on a silent connection only after 45 seconds.
 		b.Eventually(b.text).WithArguments("#summary").WithTimeout(25 * time.Second).Should(ContainSubstring("Stale The management cluster does not respond"))
 		b.Expect(b.text("#summary .ok, #nodes .ok")).To(BeEmpty())
+		b.Expect(b.green()).To(BeEmpty())
 
 		shown, err := b.eval(`document.querySelector("#summary [data-notice] time").dateTime`)
 		b.Expect(err).NotTo(HaveOccurred())
@@ -99,5 +113,6 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	// The manager's Lease expires.
 	lease.Spec.RenewTime.Time = time.Now().Add(-time.Hour)
 	w.Expect(w.Client.Update(w.Ctx, lease)).To(Succeed())
-	b.sees("#summary .bad, #nodes .status", "^No manager Unknown$")
+	b.sees(`#summary .bad, [data-machine="worker"] .status`, "^No manager Unknown$")
+	b.Expect(b.green()).To(BeEmpty())
 }

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
@@ -122,5 +124,15 @@ func TestHistorySurvivesACrashAfterTheLastStepAndIsNotWrittenAgain(t *testing.T)
 		c.RestartManagerAfter(bubble.Tick)
 		c.StaysPut()
 		c.Expect(bubble.Get(c, pages.Items[0].Name, &controlplanev1.TalosHistory{})).To(Equal(&pages.Items[0]))
+	})
+}
+
+func TestHistoryKeepsTheHostOfADeletedMachine(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		c.EditMachines("w2", func(m *clusterv1.Machine) { m.Labels[infrastructurev1.HostLabel] = "rack1" })
+		c.RunFor(bubble.Tick)
+		c.DeleteMachine("w2")
+		c.RunUntil("the deletion is recorded", func() bool { return len(c.History()) > 0 })
+		c.Expect(c.History()).To(ConsistOf(And(HaveField("Kind", "Delete"), HaveField("Machine", "w2"), HaveField("HostName", "rack1"))))
 	})
 }

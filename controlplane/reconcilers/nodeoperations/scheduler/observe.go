@@ -143,6 +143,7 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 
 		m := s.machineOf(v, object, results[object.Name])
 		m.Unjoined = !object.Status.NodeRef.IsDefined() && !results[m.Name].Ready
+		m.Joining = nodeops.Joining(object, v.Now)
 		talosMachine := talos.MachineOf(object)
 		m.IsEndpoint = slices.ContainsFunc(talosMachine.KnownAddresses(), func(a clusterv1.MachineAddress) bool {
 			return a.Address == s.Cluster.Spec.ControlPlaneEndpoint.Host

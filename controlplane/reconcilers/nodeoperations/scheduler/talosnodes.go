@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
@@ -140,6 +141,19 @@ func (s nodeWriter) reportNode(report schedule.NodeReport, stored *controlplanev
 
 	if !delivery.BelongsTo(stored, report.Object) {
 		return nil
+	}
+
+	if host := report.Object.Labels[infrastructurev1.HostLabel]; host != stored.Labels[infrastructurev1.HostLabel] {
+		return []write{func(ctx context.Context) error {
+			node := stored.DeepCopy()
+			node.Labels[infrastructurev1.HostLabel] = host // the entry of the Machine's deletion needs it
+
+			if err := s.Client.Patch(ctx, node, objects.IfUnchanged(stored)); err != nil {
+				return fmt.Errorf("label TalosNode %s: %w", node.Name, err)
+			}
+
+			return s.writeStatus(ctx, node, report.Status(&node.Status, s.Clock.Now()))
+		}}
 	}
 
 	return s.update(stored, report.Status(&stored.Status, s.Clock.Now()))

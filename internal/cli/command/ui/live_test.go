@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/load/dump"
@@ -36,7 +38,28 @@ type management struct {
 	machines   []*clusterv1.Machine
 	plan       schedule.Plan
 	volume     *longhornsim.VolumeBuilder
+	history    []controlplanev1.HistoryEntry
 }
+
+// report gives a Machine a condition that is not true, and that changed some minutes ago.
+func (m *management) report(machine int, conditionType string, status metav1.ConditionStatus, reason string, minutes time.Duration) {
+	m.machines[machine].Status.Conditions = append(m.machines[machine].Status.Conditions, metav1.Condition{
+		Type: conditionType, Status: status, Reason: reason, LastTransitionTime: metav1.NewTime(time.Now().Truncate(time.Minute).Add(-minutes * time.Minute)),
+	})
+}
+
+// block gives a row a reason, and makes that the plan's if it is the first.
+func (m *management) block(row int, reason, message string) {
+	m.plan.Nodes[row].Blocker = nodeops.Blocker{Reason: reason, Message: message}
+
+	if m.plan.Reason == controlplanev1.PlanUpToDateReason {
+		m.plan.Reason = reason
+		m.plan.Message = m.plan.Nodes[row].Sentence()
+	}
+}
+
+// freezeManager names a Lease that nobody holds.
+func (m *management) freezeManager() { m.plan.Leader = "default/manager" }
 
 func newManagement() *management {
 	meta := metav1.ObjectMeta{Namespace: "default", Name: "demo"}
@@ -85,6 +108,7 @@ func (m *management) serve(t *testing.T) http.Handler {
 
 	c := fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(objects...).Build()
 	g.Expect(plantest.Store(t.Context(), c, m.cluster, m.plan)).To(Succeed())
+	g.Expect(history.Append(t.Context(), c, m.cluster, m.history...)).To(Succeed())
 
 	volumes, err := longhornsim.Offline([]string{"a", "b", "c"}, m.volume)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -150,7 +174,7 @@ func TestPagesShowWhatRuns(t *testing.T) {
 			m.plan.Nodes[1].Step = nodeops.StepDrain
 			m.volume = longhornsim.NewVolume("data").On("a", "b", "c")
 		}, []shown{
-			{storage, "verdicts", `a Ready 1 .*Blocked Wait for the operation on Machine b to finish b Ready`},
+			{storage, "verdicts", `a Ready 1 Blocked Wait for the operation on Machine b to finish Blocked 1 volume blocks node a: data: has no other node to move to`},
 		}},
 		"node that is not ready": {func(m *management) { m.plan.Nodes[2].Message = "its Node is not ready" }, []shown{
 			{"/", "clusters", `3 of 3 Unhealthy`},
@@ -163,6 +187,95 @@ func TestPagesShowWhatRuns(t *testing.T) {
 		}, []shown{{cluster, "summary", `^Cluster demo Needs you .* etcd has lost quorum`}}},
 		"paused": {func(m *management) { m.cluster.Spec.Paused = new(true) }, []shown{
 			{cluster, "summary", `^Cluster demo Paused`}, {cluster, "nodes", `a v1.14.1 v1.36.1 Unknown`},
+			{cluster + "/machines/a", "summary", `Stale The Cluster is paused`}, {storage, "verdicts", `Stale The Cluster is paused.* a Ready 1 Safe`},
+		}},
+		"frozen manager and a dead worker": {func(m *management) {
+			m.freezeManager()
+			m.report(1, clusterv1.MachineNodeReadyCondition, metav1.ConditionUnknown, clusterv1.MachineNodeReadyUnknownReason, 1)
+		}, []shown{
+			{cluster, "nodes", `a v1.14.1 v1.36.1 Unknown 2 b v1.14.1 v1.36.1 Unhealthy its Node is not ready`},
+			{cluster + "/machines/a", "summary", `^Machine a Unknown .*Stale No manager`},
+			{storage, "verdicts", `Stale No manager.* a Ready 1 Unknown Relies on a node .* b Unknown`},
+		}},
+		"dead worker that the plan has not noticed": {func(m *management) {
+			m.report(1, clusterv1.MachineNodeReadyCondition, metav1.ConditionUnknown, clusterv1.MachineNodeReadyUnknownReason, 1)
+		}, []shown{{"/", "clusters", `Unhealthy All nodes are up to date. Machine b: its Node is not ready`}}},
+		"new workers that have been ready, and are unreachable or queued": {func(m *management) {
+			m.block(0, controlplanev1.NodesUnknownReason, "the node is unreachable")
+			m.block(1, controlplanev1.OperationQueuedReason, "")
+
+			for i := range 2 {
+				m.machines[i].CreationTimestamp = metav1.Now()
+				m.report(i, clusterv1.MachineReadyCondition, metav1.ConditionFalse, clusterv1.MachineNotReadyReason, 1)
+				m.report(i, clusterv1.MachineNodeReadyCondition, metav1.ConditionFalse, clusterv1.MachineNodeNotReadyReason, 1)
+			}
+		}, []shown{
+			{cluster, "nodes", `a \S+ \S+ Unhealthy the node is unreachable; its Node is not ready 2 b \S+ \S+ Unhealthy its Node is not ready`},
+			{cluster + "/machines/a", "conditions", `Failed Ready=False`},
+		}},
+		"node that reboots": {func(m *management) {
+			m.plan.Nodes[1].Step = nodeops.StepReboot
+			m.block(1, controlplanev1.PlanOperationRunningReason, "")
+			m.report(1, clusterv1.MachineNodeReadyCondition, metav1.ConditionFalse, clusterv1.MachineNodeNotReadyReason, 1)
+			m.report(1, controlplanev1.NodeOperationsCondition, metav1.ConditionFalse, controlplanev1.PlanOperationRunningReason, 1)
+		}, []shown{{cluster, "summary", `^Cluster demo In progress`}, {cluster + "/machines/b", "conditions", `In progress NodeOperations=False`}}},
+		"joining workers": {func(m *management) {
+			m.block(1, controlplanev1.NodesUnknownReason, nodeops.NoNodeYet)
+			m.machines[1].Status = clusterv1.MachineStatus{}
+			m.machines[1].CreationTimestamp = metav1.Now()
+			m.plan.Nodes[2].Message = "its Node is not ready"
+			m.machines[2].CreationTimestamp = metav1.Now()
+			m.report(2, clusterv1.MachineReadyCondition, metav1.ConditionFalse, clusterv1.MachineNotReadyReason, 3)
+			m.report(2, clusterv1.MachineNodeReadyCondition, metav1.ConditionFalse, clusterv1.MachineNodeNotReadyReason, 1)
+		}, []shown{
+			{cluster, "summary", `^Cluster demo Joining`},
+			{cluster, "nodes", ` b .* Joining the Machine has no Node yet 3 c \S+ \S+ Joining`},
+			{cluster + "/machines/c", "conditions", `Joining Ready=False .* Joining NodeReady=False`},
+		}},
+		"worker that has not joined for long": {func(m *management) {
+			m.machines[2].CreationTimestamp = metav1.NewTime(time.Now().Add(-time.Hour))
+			m.report(2, clusterv1.MachineReadyCondition, metav1.ConditionFalse, clusterv1.MachineNotReadyReason, 60)
+			m.report(2, clusterv1.MachineNodeReadyCondition, metav1.ConditionFalse, clusterv1.MachineNodeNotReadyReason, 50)
+		}, []shown{{cluster, "nodes", `c \S+ \S+ Unhealthy`}}},
+		"evacuations": {func(m *management) {
+			for i, reason := range []string{controlplanev1.StorageEvacuatingReason, controlplanev1.StorageEvacuationBlockedReason} {
+				m.machines[i].Finalizers = []string{clusterv1.MachineFinalizer}
+				m.machines[i].DeletionTimestamp = new(metav1.Now())
+				m.block(i, reason, "")
+				m.report(i, clusterv1.MachineReadyCondition, metav1.ConditionFalse, clusterv1.MachineNotReadyReason, 1)
+				m.report(i, controlplanev1.MachineStorageEvacuatedCondition, metav1.ConditionFalse, reason, 1)
+			}
+		}, []shown{
+			{cluster + "/machines/a", "conditions", `Deleting Ready=False .* In progress StorageEvacuated=False`},
+			{cluster + "/machines/b", "conditions", `Needs you StorageEvacuated=False`},
+		}},
+		"lasting storage blocker during an operation": {func(m *management) {
+			m.plan.Nodes[1].Step = nodeops.StepDrain
+			m.volume = longhornsim.NewVolume("data").On("a").Claim("shop", "cache")
+		}, []shown{{storage, "verdicts", `a Ready 1 Blocked 1 volume blocks node a: claim shop/cache .*has its only replica`}}},
+		"node that needs the user during an operation": {func(m *management) {
+			m.plan.Nodes[0].Step = nodeops.StepDrain
+			m.block(0, controlplanev1.PlanOperationRunningReason, "")
+			m.block(1, controlplanev1.OperationQueuedReason, "")
+			m.block(2, controlplanev1.VolumeLostReason, "volume data is lost")
+		}, []shown{
+			{"/", "clusters", `Needs you .* Machine c needs you: volume data is lost`},
+			{cluster, "summary", `^Cluster demo Needs you .* c : volume data is lost Now a In progress`},
+		}},
+		"history": {func(m *management) {
+			start := metav1.NewTime(time.Now().Add(-3 * time.Hour).Truncate(time.Second))
+			m.history = []controlplanev1.HistoryEntry{
+				{
+					ID: "1", Kind: "Upgrade", Machine: "a", StartTime: start, EndTime: metav1.NewTime(start.Add(5 * time.Minute)), DownSeconds: 90,
+					Cause: "TalosClusterConfig demo", Result: "Failed", Message: "it was rolled back",
+				},
+				{ID: "2", Kind: "Delete", Machine: "gone", HostName: "rack1", StartTime: metav1.NewTime(start.Add(time.Hour)), Result: "Succeeded"},
+			}
+		}, []shown{
+			{cluster, "history", `Details 2h ago gone Delete Succeeded 3h ago a Upgrade Failed 5m0s 1m30s Cause: TalosClusterConfig demo Result: it was rolled back$`},
+			{cluster + "?q=rack1", "history", `Details 2h ago gone Delete Succeeded$`},
+			{cluster + "/machines/a", "history", `Details 3h ago a Upgrade Failed`},
+			{cluster + "/machines/b", "history", `no matching entry`},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -7,16 +7,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -36,8 +35,10 @@ type clusterView struct {
 	NodeNotices []fleet.Notice
 
 	// Live is false for files, which have neither etcd nor events.
-	Live bool
-	Etcd fleet.Reading[fleet.Etcd]
+	Live    bool
+	Etcd    fleet.Reading[fleet.Etcd]
+	Members []etcdRow
+	History *historyView
 
 	Events       []eventRow
 	EventNotices []fleet.Notice
@@ -81,6 +82,9 @@ func (s *server) clusterPage(r *request) page {
 	}
 
 	view.Pools, view.NodePager = pools(r, nodeRows(r, plan))
+	view.History = newHistoryView(r, func(entry *controlplanev1.HistoryEntry) bool {
+		return matches(view.Search, entry.Machine, entry.NodeName, entry.HostName)
+	})
 
 	if live, ok := s.Source.(*fleet.Live); ok {
 		ctx, cancel := r.wait(panelWait)
@@ -89,6 +93,7 @@ func (s *server) clusterPage(r *request) page {
 		view.Live = true
 		view.Etcd = live.Etcd(ctx, r.Objects, r.cluster)
 		view.Etcd.Notices = append(view.Etcd.Notices, r.Notices(fleet.KindMachine, fleet.KindClusterConfig)...)
+		view.Members = xslices.Map(view.Etcd.Value.Members, plan.etcdRow)
 		view.Events = eventRows(r, live.Events(r.cluster.Namespace))
 		view.EventNotices = r.Notices(fleet.KindEvent)
 	}
@@ -96,18 +101,28 @@ func (s *server) clusterPage(r *request) page {
 	return page{Template: "cluster", Title: r.cluster.Name, Tab: "nodes", View: view}
 }
 
-func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nodeRow {
+// row returns the view of the plan's node at an index.
+func (p clusterPlan) row(index int) nodeRow {
+	planned := p.Nodes[index]
 	row := nodeRow{
-		Order: index + 1, Machine: planned.Machine, Node: planned.Node, URL: machineURL(cluster, planned.Machine),
+		Order: index + 1, Machine: planned.Machine, Node: planned.Node, URL: machineURL(p.cluster, planned.Machine),
 		Talos: newChange(planned.Current.String(), planned.Target.String()), Status: planStatus(planned.Reason),
 		Operation: planned.Description, Step: planned.Step, Message: planned.Message, pool: "Workers",
 		upToDate: planned.Reason == controlplanev1.PlanUpToDateReason,
 	}
 
-	if unhealthy(planned) {
-		row.Status = statusUnhealthy
-	} else if row.Status == statusBlocked || row.Status == statusNeedsUser {
+	if row.Status == statusBlocked || row.Status == statusNeedsUser {
 		row.Reason = planned.Reason
+	}
+
+	if problem := p.problem(planned); problem != "" && row.Status.Tone != toneBad {
+		row.Status = statusUnhealthy
+
+		if problem != row.Message {
+			row.Message = prose.JoinNonEmpty("; ", row.Message, problem)
+		}
+	} else if p.awaitsJoin(planned) {
+		row.Status = statusJoining
 	}
 
 	if planned.ControlPlane {
@@ -123,7 +138,7 @@ func nodeRows(r *request, plan clusterPlan) []nodeRow {
 	index := map[string]int{}
 
 	for i, planned := range plan.Nodes {
-		rows = append(rows, plannedRow(r.cluster, i, planned))
+		rows = append(rows, plan.row(i))
 		index[planned.Machine] = i
 		rows[i].Status = rows[i].Status.unknownIf(plan.outdated)
 	}
@@ -134,19 +149,12 @@ func nodeRows(r *request, plan clusterPlan) []nodeRow {
 		i, planned := index[machine.Name]
 		if !planned {
 			i = len(rows)
-			rows = append(rows, nodeRow{
-				Machine: machine.Name, Node: machine.Status.NodeRef.Name, URL: machineURL(r.cluster, machine.Name),
-				Status: status{toneIdle, cmp.Or(machine.Status.Phase, "Declared")},
-			})
+			rows = append(rows, nodeRow{Machine: machine.Name, Node: machine.Status.NodeRef.Name, URL: machineURL(r.cluster, machine.Name)})
+			rows[i].Status, rows[i].Message = plan.unplannedStatus(machine)
 		}
 
 		rows[i].Kubernetes = plan.kubernetes[machine.Name]
 		rows[i].pool = poolOf(tcp, machine)
-
-		if !planned && !machine.DeletionTimestamp.IsZero() {
-			rows[i].Status = status{toneBusy, "Deleting"}
-			rows[i].Message = conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)
-		}
 	}
 
 	subjects, _ := r.Subjects() // The page of a machine reports its unresolved references.

@@ -17,6 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -89,7 +90,7 @@ func TestClusterPageReportsAFailedNodeThatIsNeitherRunningNorNext(t *testing.T) 
 			s.Plan.Nodes = append(s.Plan.Nodes, schedule.Row{Blocker: nodeops.Blocker{Reason: reason}})
 		}
 
-		s.Moving, s.Next = movingAndNext(&clusterv1.Cluster{}, s.Plan.Nodes)
+		s.Moving, s.Next = clusterPlan{ClusterPlan: &analysis.ClusterPlan{Plan: s.Plan}, cluster: &clusterv1.Cluster{}}.movingAndNext()
 
 		return s.Overshadows()
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
@@ -55,6 +56,12 @@ type clusterSummary struct {
 	// Moving are the nodes with an operation, and Next is the first that waits for one.
 	Moving []nodeRow
 	Next   *nodeRow
+
+	// Blocked is a node that needs the user, if the headline is about a running operation.
+	Blocked *nodeRow
+
+	// Outdated is set if the nodes may have changed since they were assessed.
+	Outdated bool
 
 	// Snapshot is nil without a TalosControlPlane.
 	Snapshot *controlplanev1.EtcdSnapshotStatus
@@ -135,7 +142,7 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 	summary := clusterSummary{
 		Name: cluster.Name, Namespace: cluster.Namespace, URL: clusterURL(cluster), Plan: plan.Plan, Notices: plan.notices,
 		Talos: talosChange(r, plan), Kubernetes: kubernetesChange(r, plan), Status: clusterStatus(plan, state).unknownIf(plan.outdated),
-		Headline: plan.Headline(), Remark: plan.Remark(), RemarkTone: toneInfo, Watch: plan.Watch(time.Now()),
+		Headline: plan.Headline(), Remark: plan.Remark(), RemarkTone: toneInfo, Watch: plan.Watch(time.Now()), Outdated: plan.outdated,
 	}
 
 	// The messages differ if something other than the nodes decides the state.
@@ -144,8 +151,10 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 		summary.RemarkTone = summary.Status.Tone
 	}
 
-	if i := slices.IndexFunc(plan.Nodes, unhealthy); i >= 0 && plan.Reason != controlplanev1.PlanUpToDateReason {
-		summary.Headline += ". " + plan.Nodes[i].Sentence()
+	if i := slices.IndexFunc(plan.Nodes, plan.unhealthy); i >= 0 {
+		if sentence := "Machine " + plan.Nodes[i].Machine + ": " + plan.problem(plan.Nodes[i]); !strings.Contains(summary.Headline, sentence) {
+			summary.Headline += ". " + sentence
+		}
 	}
 
 	tcp := r.ControlPlane(cluster)
@@ -165,19 +174,32 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 	}
 
 	if plan.Stale == "" {
-		summary.Moving, summary.Next = movingAndNext(cluster, plan.Nodes)
+		summary.Moving, summary.Next = plan.movingAndNext()
+		summary.Blocked = plan.hiddenBlocker()
 	}
 
 	return summary
 }
 
-func movingAndNext(cluster *clusterv1.Cluster, rows []schedule.Row) (moving []nodeRow, next *nodeRow) {
-	for i, planned := range rows {
+// hiddenBlocker returns the first node that needs the user while the plan's summary reports progress, or nil.
+func (p clusterPlan) hiddenBlocker() *nodeRow {
+	i := slices.IndexFunc(p.Nodes, func(row schedule.Row) bool {
+		return reasons.Of(row.Reason).Class == reasons.NeedsUser && !reasons.Of(row.Reason).Expected
+	})
+	if i < 0 || reasons.Of(p.Reason).Class != reasons.Progress {
+		return nil
+	}
+
+	return new(p.row(i))
+}
+
+func (p clusterPlan) movingAndNext() (moving []nodeRow, next *nodeRow) {
+	for i, planned := range p.Nodes {
 		switch {
 		case planned.Step != "" || reasons.Of(planned.Reason).Class == reasons.Progress:
-			moving = append(moving, plannedRow(cluster, i, planned))
+			moving = append(moving, p.row(i))
 		case next == nil && planned.Reason != controlplanev1.PlanUpToDateReason:
-			next = new(plannedRow(cluster, i, planned))
+			next = new(p.row(i))
 		}
 	}
 
@@ -189,10 +211,14 @@ func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 	case plan.Stale != "":
 		return status{toneBad, "No manager"}
 	case !plan.cluster.DeletionTimestamp.IsZero():
-		return status{toneBusy, "Deleting"}
+		return statusDeleting
 	case state.State == reasons.NeedsUser && !reasons.Of(state.Reason).Expected: // Show this even if a node is unhealthy.
-	case slices.ContainsFunc(plan.Nodes, unhealthy):
+	case plan.hiddenBlocker() != nil:
+		return statusNeedsUser
+	case slices.ContainsFunc(plan.Nodes, plan.unhealthy):
 		return statusUnhealthy
+	case state.Reason == plan.Reason && reasons.Of(plan.Reason).Routine() && plan.onlyAwaitsJoins():
+		return statusJoining
 	case plan.Reason == "":
 		return status{toneUnknown, "No plan"}
 	}
@@ -244,7 +270,9 @@ func hostRows(r *request) []hostRow {
 			row.Machine.URL = machineURL(cluster, row.Machine.Text)
 		}
 
-		if ready := meta.FindStatusCondition(host.Status.Conditions, infrastructurev1.ReadyCondition); ready != nil && ready.Status != metav1.ConditionTrue {
+		ready := meta.FindStatusCondition(host.Status.Conditions, infrastructurev1.ReadyCondition)
+
+		if ready != nil && ready.Status != metav1.ConditionTrue && reasons.Of(ready.Reason).Class != reasons.Progress {
 			row.Problem = cmp.Or(ready.Message, ready.Reason)
 			failing = append(failing, row)
 		} else {

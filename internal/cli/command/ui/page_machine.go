@@ -12,12 +12,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/lists"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -37,7 +39,8 @@ type machineView struct {
 	Failing, Passing []conditionRow
 	ConditionNotices []fleet.Notice
 
-	Config configView
+	History *historyView
+	Config  configView
 }
 
 type runningView struct {
@@ -50,6 +53,22 @@ type conditionRow struct {
 	Object, Type, Value, Reason, Message string
 	Status                               status
 	Since                                time.Time
+}
+
+// expected returns the row's status, but no failure that a Machine must have while it joins or is deleted.
+func (c conditionRow) expected(machines readiness, name string) status {
+	summarizes := c.Type == clusterv1.MachineReadyCondition || c.Type == clusterv1.MachineAvailableCondition
+
+	switch {
+	case c.Status.Tone != toneBad, c.Object != fleet.KindMachine, reasons.Of(c.Reason).Class == reasons.NeedsUser:
+		return c.Status
+	case machines.joining.Has(name):
+		return statusJoining
+	case machines.leaving.Has(name) && summarizes:
+		return statusDeleting
+	default:
+		return c.Status
+	}
 }
 
 // machine is what the URL of a machine names. Either field may be nil.
@@ -87,8 +106,12 @@ func (s *server) machinePage(r *request) page {
 	explained := s.explain(r, m)
 	plan := readPlan(r, r.cluster)
 	view := machineView{
-		Name: r.PathValue("machine"), Facts: m.facts(r, explained, plan), Notices: r.Notices(fleet.KindMachine, fleet.KindPlan),
+		Name: r.PathValue("machine"), Facts: m.facts(r, explained, plan), Notices: append(plan.staleNotices(), r.Notices(planKinds...)...),
 		Config: newConfigView(r, explained), ConditionNotices: r.Notices(fleet.KindMachine, fleet.KindConfig, fleet.KindStorage, fleet.KindHost),
+	}
+
+	if m.object != nil {
+		view.History = newHistoryView(r, func(entry *controlplanev1.HistoryEntry) bool { return entry.Machine == view.Name })
 	}
 
 	for _, row := range nodeRows(r, plan) {
@@ -98,7 +121,7 @@ func (s *server) machinePage(r *request) page {
 	}
 
 	for _, row := range m.conditions(r) {
-		if row.Status.Tone == toneOK || row.Status.Tone == toneIdle {
+		if row.Status = row.expected(plan.readiness, view.Name); row.Status.Tone == toneOK || row.Status.Tone == toneIdle {
 			view.Passing = append(view.Passing, row)
 		} else {
 			view.Failing = append(view.Failing, row)
@@ -151,7 +174,7 @@ func (m machine) conditions(r *request) []conditionRow {
 	var rows []conditionRow
 
 	if m.object != nil {
-		rows = conditionRows("Machine", m.object.Status.Conditions)
+		rows = conditionRows(fleet.KindMachine, m.object.Status.Conditions)
 	}
 
 	if m.subject != nil {

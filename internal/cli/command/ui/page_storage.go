@@ -43,6 +43,7 @@ type storageView struct {
 	Elsewhere bool
 
 	tcp     *controlplanev1.TalosControlPlane
+	plan    clusterPlan
 	doubted fleet.Doubted
 }
 
@@ -81,10 +82,11 @@ func (s *server) storagePage(r *request) page {
 	defer cancel()
 
 	reading := s.Source.Storage(ctx, r.cluster)
+	plan := readPlan(r, r.cluster)
 	view := storageView{
 		Notices: append(reading.Notices, r.Notices(fleet.KindMachine, fleet.KindStorage, fleet.KindPlan, fleet.KindControlPlane)...),
 		Search:  r.query("q"), OnlyProblems: r.query("show") == "problems",
-		tcp: cmp.Or(r.ControlPlane(r.cluster), &controlplanev1.TalosControlPlane{}), doubted: readPlan(r, r.cluster).doubted(),
+		tcp: cmp.Or(r.ControlPlane(r.cluster), &controlplanev1.TalosControlPlane{}), plan: plan, doubted: plan.doubted(),
 	}
 
 	live, isLive := s.Source.(*fleet.Live)
@@ -104,6 +106,8 @@ func (s *server) storagePage(r *request) page {
 		requests := xslices.Map(view.Nodes, func(node storageNode) storage.Request { return node.request })
 		view.addChecks(live.Checks(ctx, r.cluster, view.tcp, requests, view.doubted))
 	}
+
+	view.Notices = append(view.Notices, plan.staleNotices()...) // Only now, because the verdicts are still Longhorn's latest.
 
 	return page{Template: "storage", Title: "Storage of " + r.cluster.Name, Tab: "storage", View: view}
 }
@@ -250,6 +254,10 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 			rows[i].URL = machineURL(r.cluster, machines[j].Name)
 		}
 
+		if !node.Ready && v.plan.joining.Has(machine.Name) {
+			rows[i].Status = statusJoining
+		}
+
 		governing, err := storage.Select(r.cluster, storages, machine.Labels)
 		if err != nil {
 			nodeState = longhorn.Incomplete(err.Error())
@@ -260,8 +268,8 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 		request = request.WithAnnotations(machine.Annotations)
 		rows[i].request = request
 		byDefault := policyUnknown && machine.Name == ""
-		rows[i].Reboot = newVerdictView(v.doubted.Evaluate(nodeState.Reboot, request), operated).qualified(request.Policy.Reboot.Strategy, byDefault)
-		rows[i].Delete = newVerdictView(v.doubted.Evaluate(nodeState.Delete, request), operated).qualified(request.Policy.Delete.Strategy, byDefault)
+		rows[i].Reboot = v.newVerdictView(nodeState.Reboot, request, operated).qualified(request.Policy.Reboot.Strategy, byDefault)
+		rows[i].Delete = v.newVerdictView(nodeState.Delete, request, operated).qualified(request.Policy.Delete.Strategy, byDefault)
 		rows[i].markUnchecked(&v.tcp.Spec.NodeOperations, governing != nil)
 	}
 
@@ -280,16 +288,21 @@ func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPoli
 	return v
 }
 
-// newVerdictView formats a verdict. If Machines are being operated on, that may be what blocks, so it advises waiting.
-func newVerdictView(verdict storage.Verdict, operated []string) verdictView {
+// newVerdictView runs a check, and formats its verdict. It advises waiting for the Machines that are being operated on
+// only if nothing else blocks.
+func (v *storageView) newVerdictView(check func(storage.Request) storage.Verdict, request storage.Request, operated []string) verdictView {
+	verdict := v.doubted.Evaluate(check, request)
 	view := verdictView{Status: verdictStatus(verdict)}
+
+	afterward := request
+	afterward.Disrupted = nil
 
 	switch {
 	case verdict.OK():
 		view.Message = prose.InOrder(verdict.Warnings)
 	case verdict.MayStart():
 		view.Message = "Ichor first moves the data of " + prose.Plural(len(verdict.Blocking()), "volume")
-	case verdict.Result == storage.ResultBlocked && len(operated) > 0:
+	case verdict.Result == storage.ResultBlocked && len(operated) > 0 && check(afterward).MayStart():
 		view.Message = "Wait for the operation on Machine " + prose.Names(operated) + " to finish"
 	default:
 		view.Message = verdict.Message()

@@ -16,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -30,6 +29,7 @@ var planKinds = []string{fleet.KindCluster, fleet.KindControlPlane, fleet.KindPl
 // clusterPlan is what the plan command reports. Every page takes versions and health from it.
 type clusterPlan struct {
 	*analysis.ClusterPlan
+	readiness
 
 	cluster *clusterv1.Cluster
 	notices []fleet.Notice
@@ -50,7 +50,7 @@ func readPlan(r *request, cluster *clusterv1.Cluster) clusterPlan {
 	stale := r.Staleness(ctx, published.Leader)
 	published.Stale = stale.Value
 
-	plan := clusterPlan{ClusterPlan: published, cluster: cluster, notices: stale.Notices, kubernetes: map[string]change{}}
+	plan := clusterPlan{ClusterPlan: published, readiness: readinessOf(r, cluster), cluster: cluster, notices: stale.Notices, kubernetes: map[string]change{}}
 	plan.outdated = plan.Stale != "" || plan.Paused || len(r.Notices(planKinds...)) > 0
 
 	if err != nil {
@@ -73,7 +73,7 @@ func (p clusterPlan) queueKubernetesUpgrades() {
 		row := &p.Nodes[i]
 
 		versions := p.kubernetes[row.Machine]
-		if row.Reason != controlplanev1.PlanUpToDateReason || unhealthy(*row) || !versions.pending() {
+		if row.Reason != controlplanev1.PlanUpToDateReason || p.unhealthy(*row) || p.awaitsJoin(*row) || !versions.pending() {
 			continue
 		}
 
@@ -88,20 +88,16 @@ func (p clusterPlan) queueKubernetesUpgrades() {
 	}
 }
 
-// unhealthy reports whether a row's node is up to date but unhealthy. An up-to-date row has a message only then.
-func unhealthy(row schedule.Row) bool {
-	return row.Reason == controlplanev1.PlanUpToDateReason && row.Message != ""
-}
-
-// doubted returns the Nodes that the plan reports as unhealthy or unknown.
-func (p clusterPlan) doubted() (nodes fleet.Doubted) {
-	for _, row := range p.Nodes {
-		if row.Node != "" && (unhealthy(row) || row.Reason == controlplanev1.NodesUnknownReason) {
-			nodes = append(nodes, row.Node)
-		}
+// staleNotices explain why the plan is outdated, on the pages that have no headline to do so.
+func (p clusterPlan) staleNotices() []fleet.Notice {
+	switch {
+	case p.Stale != "":
+		return []fleet.Notice{{Kind: fleet.Stale, Message: p.Stale}}
+	case p.Paused:
+		return []fleet.Notice{{Kind: fleet.Stale, Message: "The Cluster is paused, so Ichor does not check its nodes"}}
+	default:
+		return nil
 	}
-
-	return nodes
 }
 
 // kubernetesTarget returns the version that the outermost owner of a Machine specifies.

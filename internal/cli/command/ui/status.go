@@ -39,6 +39,8 @@ type status struct {
 
 var (
 	statusBlocked   = status{toneWarn, "Blocked"}
+	statusDeleting  = status{toneBusy, "Deleting"}
+	statusJoining   = status{toneBusy, "Joining"}
 	statusNeedsUser = status{toneBad, string(reasons.NeedsUser)}
 	statusUnchecked = status{toneWarn, "Not checked"}
 	statusUnhealthy = status{toneBad, "Unhealthy"}
@@ -84,7 +86,10 @@ var activities = []string{
 	clusterv1.ScalingUpCondition, clusterv1.ScalingDownCondition, clusterv1.RemediatingCondition,
 }
 
-// conditionStatus returns a condition's badge. False is a failure, except for activities, Paused and UpToDate.
+// waits are the conditions that are false while Ichor works or waits. Their reasons are those of the plan.
+var waits = []string{controlplanev1.NodeOperationsCondition, controlplanev1.MachineStorageEvacuatedCondition, controlplanev1.MachineDeletionAllowedCondition}
+
+// conditionStatus returns a condition's badge. False is a failure, except for activities, waits, Paused and UpToDate.
 func conditionStatus(condition metav1.Condition) status {
 	isTrue := condition.Status == metav1.ConditionTrue
 	isActivity := slices.Contains(activities, condition.Type)
@@ -101,6 +106,8 @@ func conditionStatus(condition metav1.Condition) status {
 		return status{toneWarn, "Yes"}
 	case isTrue:
 		return status{toneOK, "OK"}
+	case slices.Contains(waits, condition.Type), reasons.Of(condition.Reason).Class == reasons.Progress:
+		return planStatus(condition.Reason)
 	case condition.Type == clusterv1.MachineUpToDateCondition:
 		return status{toneWarn, "Pending"}
 	default:

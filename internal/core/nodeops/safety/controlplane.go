@@ -63,7 +63,7 @@ func (d Disruption) checkAPIServers() nodeops.Blocker {
 		}
 
 		if problem != "" {
-			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable (%s); repair it first", other.Machine, problem)
+			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable (%s); unless it is starting, repair it first", other.Machine, problem)
 		}
 	}
 

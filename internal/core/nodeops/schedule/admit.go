@@ -179,7 +179,10 @@ type scheduler struct {
 	soleControlPlane *nodeops.Machine
 
 	// Names of Machines that block others.
-	leasedControlPlane, controlPlaneDown, leasedForConfig string
+	leasedControlPlane, leasedForConfig string
+
+	// controlPlaneDown is an unavailable control-plane Machine. One that needs a repair goes before the others.
+	controlPlaneDown *nodeops.Machine
 
 	// gateSuspect names a Machine that is to undo a change which may have closed the gates.
 	gateSuspect string
@@ -429,8 +432,11 @@ func (s *scheduler) indexBlockers(m queued) {
 		s.controlPlaneReverting = m.Name
 	}
 
-	if unreachable := m.Assessment.Current.Version == ""; unreachable || m.Unavailable {
-		s.controlPlaneDown = m.Name
+	down := m.Unavailable || m.Assessment.Current.Version == ""
+	needsRepair := !m.Joining && !m.Deleting
+
+	if down && (needsRepair || s.controlPlaneDown == nil) {
+		s.controlPlaneDown = m.Machine
 	}
 
 	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.furthestBehind == nil || needs < s.furthestBehind.Assessment.Component) {

@@ -84,6 +84,14 @@ func TestUnstableControlPlaneHoldsOnlyTheWorkThatDependsOnIt(t *testing.T) {
 		"scaling holds no other live change":       {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.ControlPlaneChanging = true }, granted: []string{"cp1"}},
 		"control plane is down":                    {given: func(f *fleet) { f.Get("cp2").Unavailable = true }, granted: nil, message: "cp2 is unavailable"},
 		"a light change ignores the control plane": {given: func(f *fleet) { f.needs("a1", lightChange); f.Get("cp2").Unavailable = true }, granted: []string{"a1"}},
+		"a joining Machine needs no repair": {given: func(f *fleet) {
+			f.Get("cp2").Unavailable = true
+			f.Get("cp2").Joining = true
+		}, granted: nil, message: "cp2 is still joining"},
+		"a broken Machine is named before a joining one": {given: func(f *fleet) {
+			f.Each("cp", func(m *nodeops.Machine) { m.Unavailable = true })
+			f.Get("cp2").Joining = true
+		}, granted: nil, message: "cp1 is unavailable; repair it first"},
 		"a repair ignores the control plane": {given: func(f *fleet) {
 			f.Get("b1").Unavailable = true
 			f.Get("cp2").Unavailable = true

@@ -363,6 +363,17 @@ func (s *scheduler) runsCanary(m queued) bool {
 	return !m.Deleting && !s.proofs[m.Proof(m.Work().Signature)] && s.Verdict.RunsCanary(m.Settings.Canary, m.Work())
 }
 
+func whyDown(m *nodeops.Machine) string {
+	switch {
+	case m.Joining:
+		return "still joining"
+	case m.Deleting:
+		return "being deleted"
+	default:
+		return "unavailable; repair it first"
+	}
+}
+
 // controlPlaneStable blocks disruptions while a control-plane node is down. Unavailable nodes may still be repaired.
 func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	rebootsOrUpgrades := m.Work().Reboots() || m.Work().Component != ""
@@ -370,8 +381,8 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	switch {
 	case m.Unavailable || m.Work().Light():
 		return nodeops.Blocker{}
-	case s.controlPlaneDown != "":
-		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable; repair it first", s.controlPlaneDown)
+	case s.controlPlaneDown != nil:
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is %s", s.controlPlaneDown.Name, whyDown(s.controlPlaneDown))
 	case m.ControlPlane && s.ControlPlaneChanging && rebootsOrUpgrades:
 		return nodeops.Queued("control-plane Machines are being added, removed or replaced")
 	default:

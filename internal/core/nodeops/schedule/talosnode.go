@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
@@ -226,7 +227,8 @@ func (r NodeReport) MachineCondition() nodeops.Blocker {
 func DeletionEntry(node *controlplanev1.TalosNode, now time.Time) controlplanev1.HistoryEntry {
 	entry := controlplanev1.HistoryEntry{
 		ID: "delete/" + node.Name + "/" + string(node.UID), Kind: string(operationDelete), Machine: node.Name, NodeName: node.Status.NodeName,
-		Description: deleting, StartTime: storedTime(now), EndTime: storedTime(now), Result: nodeops.OutcomeSucceeded,
+		HostName: node.Labels[infrastructurev1.HostLabel], Description: deleting,
+		StartTime: storedTime(now), EndTime: storedTime(now), Result: nodeops.OutcomeSucceeded,
 	}
 
 	if operation := &node.Status.Operation; IsDeleting(node) {

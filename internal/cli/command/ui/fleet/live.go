@@ -105,6 +105,7 @@ func newMirrors() []*mirror {
 		{kind: KindHost, emptyList: &infrastructurev1.TalosHostList{}, optional: true},
 		{kind: kindHostTemplate, emptyList: &infrastructurev1.TalosHostMachineTemplateList{}, optional: true},
 		{kind: KindPlan, emptyList: &controlplanev1.TalosNodeList{}, optional: true},
+		{kind: KindHistory, emptyList: &controlplanev1.TalosHistoryList{}, optional: true},
 		{kind: KindEvent, emptyList: &corev1.EventList{}},
 	}
 }
@@ -151,7 +152,7 @@ func (l *Live) Snapshot(ctx context.Context) Snapshot {
 func (l *Live) collect() *Objects {
 	machines := sorted[*clusterv1.Machine](l.mirrors[KindMachine])
 
-	return newObjects(&manifest.Set{
+	objects := newObjects(&manifest.Set{
 		Live:                      true,
 		Clusters:                  sorted[*clusterv1.Cluster](l.mirrors[KindCluster]),
 		Machines:                  slices.DeleteFunc(slices.Clone(machines), func(m *clusterv1.Machine) bool { return !m.DeletionTimestamp.IsZero() }),
@@ -166,6 +167,9 @@ func (l *Live) collect() *Objects {
 		TalosHosts:                sorted[*infrastructurev1.TalosHost](l.mirrors[KindHost]),
 		TalosHostMachineTemplates: sorted[*infrastructurev1.TalosHostMachineTemplate](l.mirrors[kindHostTemplate]),
 	}, machines, sorted[*controlplanev1.TalosNode](l.mirrors[KindPlan]))
+	objects.histories = sorted[*controlplanev1.TalosHistory](l.mirrors[KindHistory])
+
+	return objects
 }
 
 // Events returns the events of Cluster API's and Ichor's objects in a namespace. They must not be modified.

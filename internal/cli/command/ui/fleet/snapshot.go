@@ -32,6 +32,7 @@ const (
 	KindPatch         = "TalosConfigPatch"
 	KindStorage       = "TalosStorage"
 	KindHost          = "TalosHost"
+	KindHistory       = "TalosHistory"
 	KindEvent         = "Event"
 
 	// KindPlan is the kind that holds the rows of the plans.
@@ -57,7 +58,11 @@ type Objects struct {
 	// Subjects returns the machines that a config can be rendered for, and an error for those with unresolved references.
 	Subjects func() ([]*inventory.Subject, error)
 
-	nodes []*controlplanev1.TalosNode
+	nodes     []*controlplanev1.TalosNode
+	histories []*controlplanev1.TalosHistory
+
+	// timelines caches the result of History for each Cluster.
+	timelines sync.Map
 }
 
 func newObjects(set *manifest.Set, machines []*clusterv1.Machine, nodes []*controlplanev1.TalosNode) *Objects {
