@@ -70,6 +70,7 @@ func clipped(entry controlplanev1.HistoryEntry) controlplanev1.HistoryEntry {
 		}
 	}
 
+	entry.StartTime = entry.StartTime.Rfc3339Copy() // as stored, so that entries of the same second keep their order
 	entry.DownSeconds = max(entry.DownSeconds, 0)
 
 	return entry

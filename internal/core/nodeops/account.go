@@ -107,7 +107,12 @@ func (s State) endedAtOnce(previous *State) bool {
 }
 
 func openAccount(work *Work, idle *State, c *Circumstances) Account {
-	return Account{Cause: causeOf(work, idle, c), Delay: c.Delay.Of(work)}
+	account := Account{Cause: causeOf(work, idle, c), Delay: c.Delay.Of(work)}
+	if work.Kind == KindReboot {
+		account.RequestedBy = idle.Requests.Reboot.By
+	}
+
+	return account
 }
 
 // advance accounts for the step or the message that next replaces.
@@ -180,7 +185,7 @@ func (s State) entryOf(record *Record, previous *State, c *Circumstances) contro
 // and work that is on the node without a proof of health from work that was given up.
 func (s State) resultOf(record *Record, previous *State, c *Circumstances) (result, cause string) {
 	if record.Aborted || previous.Abort {
-		return OutcomeAborted, s.Failure.Message
+		return OutcomeAborted, prose.JoinNonEmpty(". The abort was requested by ", s.Failure.Message, previous.Requests.Abort.By)
 	}
 
 	switch result = s.Outcome(record.Work); {

@@ -128,9 +128,10 @@ func TestEachEndHasItsResultAndCause(t *testing.T) {
 		}, "Postponed", "the drain timed out"},
 		"aborted": {func(l *ledger) nodeops.State {
 			l.Record.Aborted = true
+			l.Requests.Abort.By = "on-call"
 
 			return l.WithFailure("aborted at step Try")
-		}, "Aborted", "aborted at step Try"},
+		}, "Aborted", "aborted at step Try. The abort was requested by on-call"},
 		"applied without a proof of health": {func(l *ledger) nodeops.State {
 			l.Node.Active = []byte("new")
 

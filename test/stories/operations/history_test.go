@@ -67,6 +67,13 @@ func TestHistoryGivesTheTrueTimeline(t *testing.T) {
 			c.Repair()
 			c.SetTalos("w1", bubble.TalosLast)
 		},
+		"abort-and-retry": func(c *bubble.Cluster) {
+			c.RequestReboot("w1")
+			c.RunTo("w1", nodeops.StepDrain)
+			c.Abort("w1")
+			c.Stops("aborted")
+			c.Retry()
+		},
 		"blocked-reboot": func(c *bubble.Cluster) {
 			unblock := c.BlockDrain("w1")
 			c.Lock("w1")
