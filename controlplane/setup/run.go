@@ -30,6 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/replacements"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/rolledout"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosconsent"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
 	"github.com/maesh-dev/ichor/controlplane/webhooks"
@@ -119,9 +120,11 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 
 	settings := &rolledout.Reconciler{Client: mgr.GetClient(), Inputs: inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata), WatchFilter: options.WatchFilter}
 	topologies := &rolledout.ClusterReconciler{Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), WatchFilter: options.WatchFilter}
+	consents := &talosconsent.Reconciler{Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Recorder: recorder, Clock: clock.RealClock{}, WatchFilter: options.WatchFilter}
 	concurrency := fairqueue.Options(options.Concurrency)
 
 	if err := errors.Join(
+		consents.SetupWithManager(mgr, concurrency),
 		addNodeOperations(mgr, reconciler, options), addFormerMembers(mgr, reconciler, concurrency),
 		settings.SetupWithManager(mgr, concurrency), topologies.SetupWithManager(mgr, concurrency),
 	); err != nil {

@@ -82,7 +82,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	set.DurationVar(&o.Timing.ReleaseTimeout, "release-timeout", o.Timing.ReleaseTimeout,
 		"How long the deletion of a Machine waits for its host to return to maintenance mode. The host is then retained.")
 	set.BoolVar(&o.ConfirmedAtAdmission, "confirmed-at-admission", false,
-		"Do not wait for the annotation overwrite-disks before an install. The up command sets this, because its webhook asks for every disk.")
+		"Do not wait for a consent to overwrite disks before an install. The up command sets this, because its webhook asks for every disk.")
 }
 
 // Validate reports invalid settings by flag name.

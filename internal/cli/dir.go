@@ -47,6 +47,10 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 				return err
 			}
 
+			if c.Writes && c.StartedServer() {
+				command.Annotations[noManagersAnnotation] = "true"
+			}
+
 			return run(command, args)
 		})
 	}

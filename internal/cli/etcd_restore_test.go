@@ -28,6 +28,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/etcdbackup"
 	"github.com/maesh-dev/ichor/internal/cli/command/uninstall"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
@@ -209,7 +210,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	for range 2 {
 		r.Expect(r.run()).To(MatchError(ContainSubstring("not deleted yet")))
 		r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdRestoreAnnotation, HavePrefix("hold:")))
-		r.Expect(r.controlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdLostAnnotation))
+		r.Expect(consents.Read(r.controlPlane().Annotations)).To(BeEmpty())
 	}
 
 	old = &r.machines()[0]
@@ -219,7 +220,7 @@ func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	old.Finalizers = nil
 	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
 	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
-	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdLostAnnotation, "old"))
+	r.Expect(consents.Read(r.controlPlane().Annotations).Subjects(consents.EtcdLost)).To(ConsistOf("old"))
 
 	r.Expect(r.client.Create(t.Context(), newControlPlaneMachine("new"))).To(Succeed())
 	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
@@ -266,7 +267,7 @@ func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	// Once it stops, the restore declares the old etcd lost and waits for a new Machine.
 	server.Close()
 	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
-	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdLostAnnotation, "old"))
+	r.Expect(consents.Read(r.controlPlane().Annotations).Subjects(consents.EtcdLost)).To(ConsistOf("old"))
 }
 
 // A restore sets the skip-remediation annotation on every worker. It takes over a value that a node operation has set,

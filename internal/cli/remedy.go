@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"context"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,6 +15,9 @@ import (
 // writesAnnotation marks a command that changes objects which have webhooks.
 const writesAnnotation = "writes"
 
+// noManagersAnnotation marks such a command while it runs against an API server without the controllers.
+const noManagersAnnotation = "no-managers"
+
 // remedyCommand makes one request to the controllers of a Cluster.
 type remedyCommand struct {
 	use, short string
@@ -26,6 +28,9 @@ type remedyCommand struct {
 
 	// asks is true if the request is confirmed first.
 	asks bool
+
+	// anyControlPlane is as in remedy.Options.
+	anyControlPlane bool
 
 	// cancel cancels the request. It is nil if that is impossible.
 	run, cancel remedy.Request
@@ -38,13 +43,9 @@ var remedyCommands = []remedyCommand{
 	{use: "retry [HOST]", short: "Retry the failed or postponed operation of a host, or of all hosts", args: cobra.MaximumNArgs(1), run: (*remedy.Cluster).Retry},
 	{use: "abort HOST", short: "Abort the running operation of a host, and stop the rollout", args: cobra.ExactArgs(1), run: (*remedy.Cluster).Abort},
 	{
-		use: "insist ID", short: "Keep a config change that Ichor would take back; its failure names the ID", args: cobra.ExactArgs(1),
-		run: (*remedy.Cluster).Insist,
-	},
-	{
-		use: "accept-disks HOST", short: "Give up the lost volumes of a host, and keep their empty replacements", args: cobra.ExactArgs(1),
-		warning: "Longhorn then drops the host's replicas on the lost disks, and rebuilds them from other nodes.",
-		bind:    bindAcceptDisks,
+		use: "accept ID", short: "Give the one-time consent that a message asks for, by its ID", args: cobra.ExactArgs(1), asks: true, anyControlPlane: true,
+		warning: "It first shows what is at stake, which is usually a loss of data. The ID ends once it is used, or when the facts change.",
+		run:     (*remedy.Cluster).Accept,
 	},
 	{use: "enable-operations", short: "Allow Ichor to upgrade, reconfigure and reboot the nodes", args: cobra.NoArgs, run: (*remedy.Cluster).Enable},
 	{
@@ -68,14 +69,6 @@ var remedyCommands = []remedyCommand{
 		bind:    bindRotation,
 	},
 	{use: "delete-cluster", short: "Delete the Cluster and all its Machines", args: cobra.NoArgs, asks: true, run: (*remedy.Cluster).Delete},
-}
-
-func bindAcceptDisks(command *cobra.Command) (run, cancel remedy.Request) {
-	erase := command.Flags().StringSlice("erase", nil, "instead, let a config change erase the volumes with these UUIDs, so that they can move; the plan names them")
-
-	return func(c *remedy.Cluster, ctx context.Context, host string) (string, error) {
-		return c.AcceptDisks(ctx, host, *erase)
-	}, nil
 }
 
 func bindRotation(command *cobra.Command) (run, cancel remedy.Request) {
@@ -104,7 +97,7 @@ func (r remedyCommand) long() string {
 func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Command {
 	var cancel bool
 
-	o := &remedy.Options{Prompt: console.Prompt{IOStreams: streams}}
+	o := &remedy.Options{Prompt: console.Prompt{IOStreams: streams}, AnyControlPlane: r.anyControlPlane}
 	command := &cobra.Command{
 		Use: r.use, Short: r.short, Long: r.long(), Args: r.args, Annotations: map[string]string{writesAnnotation: "true"},
 	}
@@ -128,6 +121,8 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 		if cancel {
 			r.run = r.cancel
 		}
+
+		o.NoManagers = command.Annotations[noManagersAnnotation] != ""
 
 		return o.Run(command.Context(), r.run, strings.Join(args, "")) // There is at most one argument.
 	}

@@ -31,8 +31,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
-	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
 
 // Users of up have a folder instead of a management cluster, so every command that a message suggests must accept
@@ -57,7 +55,7 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 		}
 	}
 
-	g.Expect(named).To(ContainElements("retry", "abort", "insist", "enable-operations", "replace", "etcd snapshot", "etcd restore"))
+	g.Expect(named).To(ContainElements("retry", "abort", "accept", "enable-operations", "replace", "etcd snapshot", "etcd restore"))
 
 	for _, name := range named {
 		command, _, err := root.Find(strings.Fields(name))
@@ -151,11 +149,9 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	}
 	get := func(object client.Object) error { return c.Get(ctx, client.ObjectKeyFromObject(object), object) }
 
-	g.Expect(plantest.Store(ctx, c, cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "id"}})).To(Succeed())
-	// retry, abort and reboot edit the worker's TalosNode. insist, enable-operations and rotate-ca edit the control
-	// plane's.
+	// retry, abort and reboot edit the worker's TalosNode. enable-operations and rotate-ca edit the control plane's.
 	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),
-		run("insist", "id"), run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
+		run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
 
 	nodes := &controlplanev1.TalosNodeList{}
 	set := Not(BeEmpty())
@@ -163,7 +159,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	g.Expect(c.List(ctx, nodes)).To(Succeed())
 	g.Expect(nodes.Items).To(ConsistOf(And(HaveField("Name", worker.Name), HaveField("Spec.Retry", set), HaveField("Spec.Abort", set), HaveField("Spec.Reboot", set))))
 	g.Expect(worker.Annotations).To(And(HaveLen(2), Equal(cp.Annotations)))
-	g.Expect(tcp.Annotations).To(And(HaveKeyWithValue(controlplanev1.InsistAnnotation, "id"), HaveKey(controlplanev1.RotateTalosCAAnnotation)))
+	g.Expect(tcp.Annotations).To(HaveKey(controlplanev1.RotateTalosCAAnnotation))
 	g.Expect(tcp.NodeOperationsEnabled()).To(BeTrue())
 
 	// An unknown name is rejected, and so is replacing the only control-plane node.

@@ -63,15 +63,15 @@ const (
 	UnreadyVolumesAnnotation = "bootstrap.ichor.maesh.dev/unready-volumes"
 )
 
-// Annotations that you set on a Machine to override a storage verdict. Each value is a comma-separated list of names.
-// There is no wildcard.
+// Annotations that you set in a Machine template, as a standing exception to a storage check. Each value is a
+// comma-separated list of names. There is no wildcard.
 const (
-	// AcceptDataLossAnnotation lists the volumes, CSI drivers, backing images and Ceph OSDs (as osd.3) whose data may be
-	// lost when the Machine is deleted.
+	// AcceptDataLossAnnotation is standing policy for a Machine template. It lists the volumes, CSI drivers, backing images
+	// and Ceph OSDs (as osd.3) whose data may be lost whenever a Machine is deleted.
 	AcceptDataLossAnnotation = "bootstrap.ichor.maesh.dev/accept-data-loss"
 
-	// AcknowledgeStrictLocalAnnotation lists the strict-local volumes that may be unavailable while the node reboots. It
-	// applies if spec.reboot.strictLocal of the TalosStorage is AllowWithAcknowledgement.
+	// AcknowledgeStrictLocalAnnotation is standing policy for a Machine template. It lists the strict-local volumes that may
+	// be unavailable in every reboot. It applies if spec.reboot.strictLocal of the TalosStorage is AllowWithAcknowledgement.
 	AcknowledgeStrictLocalAnnotation = "bootstrap.ichor.maesh.dev/acknowledge-strict-local"
 )
 

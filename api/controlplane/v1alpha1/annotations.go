@@ -11,19 +11,12 @@ const TalosControlPlaneFinalizer = "controlplane.ichor.maesh.dev/taloscontrolpla
 
 // BootstrapAnnotation records which Machine bootstraps etcd. It is written to the TalosControlPlane and the Secret
 // <cluster>-talos before the call, as JSON: {"machine":"cp-x7k2p"}. "done":true is added once the Kubernetes API server
-// has responded. EtcdLostAnnotation allows a second bootstrap if that Machine is gone and no control-plane machine has
-// etcd data.
+// has responded. A consent allows a second bootstrap if that Machine is gone and no control-plane machine has etcd data.
 const BootstrapAnnotation = "controlplane.ichor.maesh.dev/bootstrap"
-
-// EtcdLostAnnotation on the TalosControlPlane confirms that all etcd data is lost. Set it to the name of the deleted
-// Machine in the bootstrap record, or to the TalosControlPlane's name if there is no record. It allows one new
-// bootstrap, subject to the usual checks.
-const EtcdLostAnnotation = "controlplane.ichor.maesh.dev/etcd-lost"
 
 // ServedElsewhereAnnotation on the TalosControlPlane records an endpoint, such as "10.0.0.10:6443", at which an API
 // server signed by the cluster CA responded before etcd was bootstrapped. It blocks bootstrap while the Cluster has
-// that endpoint, even if it is unreachable. Remove it to confirm that the server is permanently gone; Ichor checks once
-// more before bootstrapping.
+// that endpoint, even if it is unreachable, until you accept that the server is permanently gone. Do not edit it.
 const ServedElsewhereAnnotation = "controlplane.ichor.maesh.dev/served-elsewhere"
 
 // AdoptedAnnotation on a TalosControlPlane with origin Adopted records that every etcd member has had a Machine. Ichor
@@ -85,10 +78,6 @@ const (
 // FormerMembersAnnotation on the TalosControlPlane lists the nodes that may still have etcd data although their Machine
 // is gone, as JSON. Ichor shuts such a node down when it responds. Do not edit it.
 const FormerMembersAnnotation = "controlplane.ichor.maesh.dev/former-members"
-
-// EraseFormerMembersAnnotation on the TalosControlPlane names the Machines of former etcd members, separated by commas,
-// whose nodes Ichor may erase instead of shutting them down. The controller removes each name once the node is wiped.
-const EraseFormerMembersAnnotation = "controlplane.ichor.maesh.dev/erase-former-members"
 
 // SecondClusterAnnotation on the TalosControlPlane says what serves the data from before an etcd restore, while
 // something does. Do not edit it.

@@ -15,10 +15,6 @@ const (
 	// NodeOperationsEnabledValue is the value of NodeOperationsAnnotation that activates node operations.
 	NodeOperationsEnabledValue = "Enabled"
 
-	// InsistAnnotation on a TalosControlPlane keeps a config change that Ichor would take back. Its value is the ID from
-	// the message of the failure. It ends with the next edit of any input.
-	InsistAnnotation = "controlplane.ichor.maesh.dev/insist"
-
 	// GatesOpenAnnotation on a TalosControlPlane records when the gates were last found open after a config change. Do not edit it.
 	GatesOpenAnnotation = "controlplane.ichor.maesh.dev/gates-open"
 )
@@ -39,20 +35,9 @@ const (
 	// RequestsAnnotation holds the requests that the Machine has received from its TalosNode, as JSON. Do not edit it.
 	RequestsAnnotation = "controlplane.ichor.maesh.dev/requests"
 
-	// DropExtensionAnnotation names a system extension that an upgrade may remove although the infrastructure provider needs it.
+	// DropExtensionAnnotation is standing policy for a Machine template. It names a system extension that an upgrade may
+	// remove although the infrastructure provider needs it.
 	DropExtensionAnnotation = "controlplane.ichor.maesh.dev/drop-extension"
-
-	// OverwriteDisksAnnotation lists the disks that a new volume may get although that overwrites data or is unsafe,
-	// separated by commas, as the plan names them. The controller removes it once the node has the volume.
-	OverwriteDisksAnnotation = "controlplane.ichor.maesh.dev/overwrite-disks"
-
-	// AcceptDisksAnnotation gives up each lost volume of the node for which Talos has created a replacement. The
-	// controller removes it.
-	AcceptDisksAnnotation = "controlplane.ichor.maesh.dev/accept-disks"
-
-	// EraseVolumesAnnotation lists the UUIDs of volumes, separated by commas, that may be erased if a config change cannot
-	// be applied to them. The controller removes it once the node has its desired config.
-	EraseVolumesAnnotation = "controlplane.ichor.maesh.dev/erase-volumes"
 
 	// VolumesAnnotation identifies the volumes that the node has had ready, as JSON. Do not edit it.
 	VolumesAnnotation = "controlplane.ichor.maesh.dev/volumes"

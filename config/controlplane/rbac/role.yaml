@@ -127,6 +127,15 @@ rules:
 - apiGroups:
   - controlplane.ichor.maesh.dev
   resources:
+  - talosconsents
+  verbs:
+  - delete
+  - get
+  - list
+  - watch
+- apiGroups:
+  - controlplane.ichor.maesh.dev
+  resources:
   - taloscontrolplanes
   verbs:
   - get

@@ -3,6 +3,7 @@
 package evacuation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -132,7 +133,7 @@ func (r *Reconciler) plan(
 func (p *pass) wayOut(machine *clusterv1.Machine, request storage.Request, reason string) string {
 	switch reason {
 	case controlplanev1.StorageUnknownReason:
-		return storage.UncheckedWayOut(machine)
+		return cmp.Or(storage.OfferDeletion(machine, p.cluster.Guards(request.Policy), request), storage.UncheckedWayOut(machine))
 	case controlplanev1.StorageEvacuationBlockedReason, controlplanev1.StorageEvacuationStalledReason,
 		controlplanev1.StorageWaitingForCapacityReason, controlplanev1.StorageUnsafeReason:
 		return storage.WayOut(machine, p.cluster.Guards(request.Policy), request)

@@ -85,7 +85,7 @@ func inputsOf(m *clusterv1.Machine) map[string]string {
 	inputs := map[string]string{}
 
 	for _, key := range []string{
-		controlplanev1.DeletionGuardAnnotation, bootstrapv1.AcceptDataLossAnnotation, clusterv1.DeleteMachineAnnotation,
+		controlplanev1.DeletionGuardAnnotation, bootstrapv1.AcceptDataLossAnnotation, controlplanev1.ConsentsAnnotation, clusterv1.DeleteMachineAnnotation,
 		clusterv1.PendingAcknowledgeMoveAnnotation, clusterv1.UpdateInProgressAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
 	} {
 		if value, set := m.Annotations[key]; set {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -20,6 +21,10 @@ import (
 // execute runs the decision's action. If there is none or it fails, it does the routine maintenance instead. That
 // includes the kubeconfig, which is needed to detect the first API server.
 func (r *Reconciler) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+	if err := r.actor().spendConsents(ctx, seen); err != nil {
+		return err
+	}
+
 	// An etcd restore replaces all members, so every Machine becomes a former member.
 	if seen.snapshot.ControlPlane.HeldForRestore {
 		if err := r.actor().recordFormerMembers(ctx, seen, func(*controlplane.Machine) bool { return true }); err != nil {
@@ -56,6 +61,18 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 	}
 
 	return err
+}
+
+// spendConsents carries out and removes the control plane's consents that are due.
+func (r actor) spendConsents(ctx context.Context, seen *observation) error {
+	spent := maps.Clone(seen.controlPlane.Annotations)
+	seen.snapshot.ControlPlane.SpendConsents(spent)
+
+	if maps.Equal(spent, seen.controlPlane.Annotations) {
+		return nil
+	}
+
+	return r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) { tcp.Annotations = spent })
 }
 
 // hasLostCluster reports whether the action would change nodes although another manager holds the cluster. It is false

@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/admission"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -25,10 +26,12 @@ import (
 )
 
 // activate enables node operations for a new cluster, before its first Machine. For an existing cluster, even one that
-// has lost its Machines (etcd-lost), only the user enables them, so that upgrading Ichor reboots nothing.
+// has lost its Machines and its etcd, only the user enables them, so that upgrading Ichor reboots nothing.
 func (r actor) activate(ctx context.Context, seen *observation) error {
 	meta := seen.controlPlane.ObjectMeta
-	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
+	lostEtcd := len(consents.Read(meta.Annotations).Of(consents.EtcdLost)) > 0
+
+	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || lostEtcd {
 		return nil
 	}
 

@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -170,7 +171,10 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	}
 
 	seen.readMachines()
-	seen.snapshot.LoseEtcd(tcp.Annotations[controlplanev1.EtcdLostAnnotation])
+
+	for _, lost := range consents.Read(tcp.Annotations).Subjects(consents.EtcdLost) {
+		seen.snapshot.LoseEtcd(lost)
+	}
 
 	if seen.nodes, err = read.connect(ctx, seen); err != nil {
 		// Treat all nodes as unreachable.
@@ -328,6 +332,7 @@ func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 		// A response from another endpoint does not count.
 		endpoint, served := tcp.Annotations[controlplanev1.ServedElsewhereAnnotation]
 		out.ServedElsewhere = served && endpoint == o.cluster.Spec.ControlPlaneEndpoint.String()
+		out.ServedEndpoint = endpoint
 	}
 
 	// Ignore leftovers of an earlier Cluster with this name, which would mark this one initialized without etcd.

@@ -9,10 +9,10 @@ import (
 	"github.com/siderolabs/gen/xslices"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/internal/index"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -46,7 +46,7 @@ func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 
 	s.Install.Disks, consent = talos.SelectedDisks(s.config(), s.Node)
 	if !r.ConfirmedAtAdmission {
-		s.Install.Unconfirmed.Reason, s.Install.Unconfirmed.Message = consent.Missing(s.machine.Annotations[controlplanev1.OverwriteDisksAnnotation])
+		s.Install.Unconfirmed.Reason, s.Install.Unconfirmed.Message = consent.Missing(s.machine.Name, consents.Read(s.machine.Annotations))
 	}
 
 	// Rendering reports invalid settings.

@@ -47,7 +47,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 
 func machineChanged(before, after *clusterv1.Machine) bool {
 	return before.Labels[infrastructurev1.HostLabel] != after.Labels[infrastructurev1.HostLabel] ||
-		before.Annotations[controlplanev1.OverwriteDisksAnnotation] != after.Annotations[controlplanev1.OverwriteDisksAnnotation] ||
+		before.Annotations[controlplanev1.ConsentsAnnotation] != after.Annotations[controlplanev1.ConsentsAnnotation] ||
 		!ptr.Equal(before.Spec.Bootstrap.DataSecretName, after.Spec.Bootstrap.DataSecretName) || drained(before) != drained(after)
 }
 

@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Peers reaches the Talos API of a cluster's nodes.
@@ -168,11 +169,14 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 		request.Disrupted = append(request.Disrupted, identity.Find(cluster.Nodes))
 	}
 
-	if verdict := guards.Erase(request); request.Node != "" && !verdict.OK() {
+	switch verdict := guards.Erase(request); {
+	case request.Node == "" || verdict.OK():
+		return ""
+	case r.machine.Name == "": // No Machine could hold a consent.
 		return verdict.Message()
+	default:
+		return prose.JoinNonEmpty(". ", verdict.Message(), storage.OfferLoss(r.machine.Name, guards.Erase, request))
 	}
-
-	return ""
 }
 
 // unreadable returns why the host must not be reset while the storage state cannot be read. It returns "" if nothing

@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
@@ -123,6 +124,11 @@ func TestLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 
 			holds := !r.waived() && strings.Contains(r.obstacle(longhorn.NotInstalled(), source), "claim default/db")
 			NewWithT(t).Expect(holds).To(Equal(test.holds), name)
+
+			if holds {
+				machine.Annotations = consenttest.Accepting(r.obstacle(longhorn.NotInstalled(), source), "w1")
+				NewWithT(t).Expect(r.obstacle(longhorn.NotInstalled(), source)).To(BeEmpty(), "with the offered consent")
+			}
 		})
 	}
 }

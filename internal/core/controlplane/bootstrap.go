@@ -161,16 +161,6 @@ func awaitAPIServer(p *planner, record BootstrapRecord) *Decision {
 		"%s. If the machine config is the cause, correct the patch, or correct the spec and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
 }
 
-func etcdLostAdvice(p *planner) string {
-	machine := p.ControlPlane.Name
-	if record, _ := p.record(); record != nil {
-		machine = record.Machine
-	}
-
-	return fmt.Sprintf("set the annotation %s of TalosControlPlane %s to %s: this bootstraps a new, empty etcd cluster",
-		controlplanev1.EtcdLostAnnotation, p.ControlPlane.Name, machine)
-}
-
 // invalidRecord returns a wait if a copy of the bootstrap record is invalid or the copies name different Machines.
 func invalidRecord(p *planner) *Decision {
 	own := p.ControlPlane.Bootstrap
@@ -284,8 +274,7 @@ func servedElsewhere(p *planner) *Decision {
 	case p.ControlPlane.ServedElsewhere:
 		return wait(controlplanev1.PlanServedElsewhereReason,
 			"Not bootstrapping etcd: a Kubernetes API server previously responded at this cluster's endpoint, and no known Machine runs it. Move or "+
-				"restore that control plane's Machines. If it is permanently gone, remove the annotation %s from TalosControlPlane %s",
-			controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
+				"restore that control plane's Machines. If it is permanently gone, run %s", p.ControlPlane.serverGone().Command())
 	case p.ControlPlane.Serving:
 		return do(RecordServing{}, controlplanev1.PlanServedElsewhereReason,
 			"Not bootstrapping etcd: a Kubernetes API server already responds at this cluster's endpoint, and no known Machine runs it")

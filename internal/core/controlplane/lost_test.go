@@ -9,10 +9,12 @@ import (
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
-// After all Machines are gone, the plan waits until an annotation from the user declares etcd lost by naming cp01, the
+// After all Machines are gone, the plan waits until a consent from the user declares etcd lost by naming cp01, the
 // Machine on which it was bootstrapped.
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
@@ -24,18 +26,18 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 	cases := map[string]struct {
 		onControlPlane, onSecret controlplane.BootstrapMark
 		machines                 int32  // healthy Machines that remain
-		declaredLost, action     string // the value of the etcd-lost annotation, and the expected action
+		declaredLost, action     string // the subject of the consent, and the expected action
 	}{
-		"no annotation":                                               {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), action: "Wait"},
-		"annotation names the recorded machine":                       {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
-		"annotation names another machine":                            {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp02", action: "Wait"},
+		"no consent":                         {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), action: "Wait"},
+		"consent names the recorded machine": {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
+		"consent names another machine":      {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp02", action: "Wait"},
 		"a recreated control plane has the record only on the Secret": {onControlPlane: noRecord, onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "CreateMachine"},
-		"no record: annotation names the control plane":               {declaredLost: controlPlaneName, action: "CreateMachine"},
-		"no record: annotation names a machine":                       {declaredLost: "cp01", action: "Wait"},
+		"no record: consent names the control plane":                  {declaredLost: controlPlaneName, action: "CreateMachine"},
+		"no record: consent names a machine":                          {declaredLost: "cp01", action: "Wait"},
 		"the next record is only on the Secret":                       {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapPendingOn("cp02"), declaredLost: "cp01", action: "CreateMachine"},
-		"an old annotation does not cover the next bootstrap":         {onControlPlane: bootstrapDoneOn("cp02"), onSecret: bootstrapDoneOn("cp02"), declaredLost: "cp01", action: "Wait"},
+		"an old consent does not cover the next bootstrap":            {onControlPlane: bootstrapDoneOn("cp02"), onSecret: bootstrapDoneOn("cp02"), declaredLost: "cp01", action: "Wait"},
 		"unreadable record":                                           {onControlPlane: controlplane.BootstrapMark{Set: true, Problem: "no JSON"}, onSecret: bootstrapDoneOn("cp01"), declaredLost: "cp01", action: "Wait"},
-		"the named machine exists, so the annotation is ignored":      {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), machines: 1, declaredLost: "cp01", action: "None"},
+		"the named machine exists, so the consent is ignored":         {onControlPlane: bootstrapDoneOn("cp01"), onSecret: bootstrapDoneOn("cp01"), machines: 1, declaredLost: "cp01", action: "None"},
 		"other machines run etcd, so it is recorded again":            {onControlPlane: bootstrapDoneOn("cp00"), onSecret: bootstrapDoneOn("cp00"), machines: 3, declaredLost: "cp00", action: "RecordBootstrap"},
 	}
 
@@ -57,9 +59,9 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 				t.Errorf("%s %s, want %s: %s", controlplane.Name(d.Action), d.Reason, tc.action, d.Message)
 			}
 
-			// The annotation that the message suggests must unblock the plan.
-			if _, suggested, ok := strings.Cut(d.Message, controlplanev1.EtcdLostAnnotation+" of TalosControlPlane "+controlPlaneName+" to "); ok {
-				s.LoseEtcd(strings.Split(suggested, ":")[0])
+			// The consent that the message suggests must unblock the plan.
+			if strings.Contains(d.Message, "empty") {
+				s.LoseEtcd(consents.Read(consenttest.Accepting(d.Message, "")).Subjects(consents.EtcdLost)[0])
 
 				if d := controlplane.Plan(s); controlplane.Name(d.Action) != "CreateMachine" {
 					t.Errorf("after following the advice: %s %s: %s", controlplane.Name(d.Action), d.Reason, d.Message)

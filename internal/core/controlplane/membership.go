@@ -283,9 +283,8 @@ func removeUnmatchedMember(p *planner, m *Machine) *Decision {
 	if p.ControlPlane.ServedElsewhere {
 		return wait(controlplanev1.PlanServedElsewhereReason,
 			"Waiting to delete Machine %s: its node reports no etcd status, and etcd member %s may belong to it or to a missing Machine, because an "+
-				"API server responded before any known Machine ran one. Move or restore that control plane's Machines, or remove the "+
-				"annotation %s from TalosControlPlane %s if it is permanently gone",
-			m.Name, unmatchedMember, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name)
+				"API server responded before any known Machine ran one. Move or restore that control plane's Machines. If it is permanently gone, run %s",
+			m.Name, unmatchedMember, p.ControlPlane.serverGone().Command())
 	}
 
 	if p.justAdded(*unmatchedMember) && slices.ContainsFunc(p.live, (*Machine).hasNoEtcdData) {

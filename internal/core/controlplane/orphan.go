@@ -45,8 +45,8 @@ func planOrphanRemoval(p *planner) *Decision {
 	if p.ControlPlane.ServedElsewhere {
 		p.hold(wait(controlplanev1.PlanServedElsewhereReason,
 			"Etcd member %s %s but will not be removed, because an API server responded before any known Machine ran one. Move or restore that "+
-				"control plane's Machines, or remove the annotation %s from TalosControlPlane %s if it is permanently gone",
-			orphan, what, controlplanev1.ServedElsewhereAnnotation, p.ControlPlane.Name))
+				"control plane's Machines. If it is permanently gone, run %s",
+			orphan, what, p.ControlPlane.serverGone().Command()))
 
 		return nil
 	}

@@ -60,9 +60,9 @@ func ParseBootstrapMark(value string, set bool) BootstrapMark {
 	return mark
 }
 
-// LoseEtcd applies EtcdLostAnnotation: it discards the initialized status and any bootstrap record that names machine.
+// LoseEtcd applies an EtcdLoss: it discards the initialized status and any bootstrap record that names machine.
 // A record of a later bootstrap names another Machine and stays. Nothing changes while the named Machine exists. If
-// there is no record, the annotation must name the control plane instead.
+// there is no record, the consent must name the control plane instead.
 func (s *Snapshot) LoseEtcd(machine string) {
 	c := &s.ControlPlane
 	if machine == "" || slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.Name == machine }) ||

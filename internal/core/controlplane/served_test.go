@@ -22,17 +22,19 @@ var needsAPIServerProbe = controlplane.NeedsEndpointProbe
 func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	t.Parallel()
 
+	const accept = "ichor accept served-elsewhere-"
+
 	cases := map[string]struct {
-		machines   int32
-		change     edit
-		otherwise  string // the action if no API server responds
-		annotation string // the annotation that the user removes to override
+		machines  int32
+		change    edit
+		otherwise string // the action if no API server responds
+		override  string // the command or the annotation that the message names
 	}{
-		"no machine":              {machines: 0, change: unchanged, otherwise: "CreateMachine", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"an empty machine":        {machines: 1, change: unchanged, otherwise: "RecordBootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"a record, and no call":   {machines: 1, change: bootstrapPendingOnCP01, otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"a call without effect":   {machines: 2, change: with(bootstrapPendingOnCP01, bootstrapCalledOnCP01(time.Hour)), otherwise: "Bootstrap", annotation: controlplanev1.ServedElsewhereAnnotation},
-		"deleted and unreachable": {machines: 1, change: with(unreachable(cp01), deletingAtEtcdHook(cp01)), otherwise: "ReleaseHook", annotation: controlplanev1.PreTerminateHookAnnotation},
+		"no machine":              {machines: 0, change: unchanged, otherwise: "CreateMachine", override: accept},
+		"an empty machine":        {machines: 1, change: unchanged, otherwise: "RecordBootstrap", override: accept},
+		"a record, and no call":   {machines: 1, change: bootstrapPendingOnCP01, otherwise: "Bootstrap", override: accept},
+		"a call without effect":   {machines: 2, change: with(bootstrapPendingOnCP01, bootstrapCalledOnCP01(time.Hour)), otherwise: "Bootstrap", override: accept},
+		"deleted and unreachable": {machines: 1, change: with(unreachable(cp01), deletingAtEtcdHook(cp01)), otherwise: "ReleaseHook", override: controlplanev1.PreTerminateHookAnnotation},
 	}
 
 	for name, tc := range cases {
@@ -55,7 +57,7 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 			s.ControlPlane.ServedElsewhere = true
 
 			d := controlplane.Plan(s)
-			if d.Action != (controlplane.Wait{}) || d.Reason != controlplanev1.PlanServedElsewhereReason || !strings.Contains(d.Message, tc.annotation) {
+			if d.Action != (controlplane.Wait{}) || d.Reason != controlplanev1.PlanServedElsewhereReason || !strings.Contains(d.Message, tc.override) {
 				t.Errorf("the API server responded only earlier: %s %s: %s", controlplane.Name(d.Action), d.Reason, d.Message)
 			}
 

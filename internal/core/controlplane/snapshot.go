@@ -72,6 +72,9 @@ type ControlPlane struct {
 	// Begins). ServedElsewhere is true if that is recorded for the current endpoint.
 	Serving, ServedElsewhere bool
 
+	// ServedEndpoint is the endpoint that is recorded, or empty.
+	ServedEndpoint string
+
 	// SecretsProblem explains why the secrets bundle is unusable, or is empty.
 	SecretsProblem string
 

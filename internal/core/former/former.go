@@ -7,11 +7,9 @@
 package former
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
@@ -20,6 +18,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -78,7 +77,7 @@ func (m Member) Remedy(cluster string) string {
 		return "delete the container and its volumes, and create it again"
 	}
 
-	return "run " + prose.Command("erase", cmp.Or(m.Host, m.Machine), "--cluster", cluster) + ", and then switch it on"
+	return "run " + prose.ForCluster(Erasure(m.Machine).Command(), "", cluster) + ", and then switch it on"
 }
 
 // Members are the former members of one control plane.
@@ -95,18 +94,15 @@ func Read(annotations map[string]string) (members Members, _ error) {
 
 // Store writes the members into the annotations. It keeps the user's consent to erase only for members still listed.
 func (all Members) Store(object *metav1.ObjectMeta) {
-	erasable := xslices.Filter(all, func(m Member) bool { return m.MayErase(object.Annotations) })
+	consents.Remove(object.Annotations, consents.FormerMember, func(e consents.Entry) bool {
+		return !slices.ContainsFunc(all, func(m Member) bool { return consents.Record{e}.Covers(Erasure(m.Machine)) })
+	})
 
 	delete(object.Annotations, controlplanev1.FormerMembersAnnotation)
-	delete(object.Annotations, controlplanev1.EraseFormerMembersAnnotation)
 
 	if len(all) > 0 {
 		encoded, _ := json.Marshal(all) // It has only plain values.
 		metav1.SetMetaDataAnnotation(object, controlplanev1.FormerMembersAnnotation, string(encoded))
-	}
-
-	for _, m := range erasable {
-		metav1.SetMetaDataAnnotation(object, controlplanev1.EraseFormerMembersAnnotation, m.WithConsent(object.Annotations))
 	}
 }
 
@@ -129,19 +125,24 @@ func (all Members) Named(name string) (Member, bool) {
 	return all[i], true
 }
 
-// MayErase reports whether the user agreed to erase the node. Consent names the Machine, so it covers no later use.
-func (m Member) MayErase(annotations map[string]string) bool {
-	names := strings.Split(annotations[controlplanev1.EraseFormerMembersAnnotation], ",")
-
-	return slices.ContainsFunc(names, func(name string) bool { return strings.TrimSpace(name) == m.Machine })
+// Erasure asks whether to erase the node of a former member. It names the Machine, so it covers no later use of the node.
+func Erasure(machine string) consents.Question {
+	return consents.Question{Kind: consents.FormerMember, Subjects: []string{machine}}
 }
 
-// WithConsent returns the value of the annotation that also permits erasing this member.
-func (m Member) WithConsent(annotations map[string]string) string {
-	given := annotations[controlplanev1.EraseFormerMembersAnnotation]
-	if m.MayErase(annotations) {
-		return given
+// MayErase reports whether the user agreed to erase the node.
+func (m Member) MayErase(annotations map[string]string) bool {
+	return consents.Read(annotations).Covers(Erasure(m.Machine))
+}
+
+// Offers returns a message for each member that Talos can wipe. The question stands for as long as it is listed.
+func (all Members) Offers() (messages []string) {
+	for _, m := range all {
+		if !m.Container {
+			messages = append(messages, fmt.Sprintf("To erase %s, a former etcd member, when it next responds, unless it has the last copy of a volume, run %s, "+
+				"and then switch it on", m, Erasure(m.Machine).Command()))
+		}
 	}
 
-	return prose.JoinNonEmpty(",", given, m.Machine)
+	return messages
 }

@@ -10,10 +10,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/former"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 // A former member is an etcd member that no longer belongs to the cluster, but whose node may return with its old data.
@@ -57,13 +58,15 @@ func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 	NewWithT(t).Expect(member.Next(former.Sighting{Etcd: booting, Machines: newMachineWithoutHost})).To(Equal(former.Watch), "it may be the new Machine's node")
 }
 
-// The user permits erasing a former member by naming its Machine in an annotation. Storing the list of former members
+// The user permits erasing a former member by a consent that names its Machine. Storing the list of former members
 // drops each name that is not in the list, so that an old permission cannot apply to a later member.
 func TestConsentEndsWithItsMember(t *testing.T) {
 	g := NewWithT(t)
 	first := former.Member{Machine: "a", Host: "h"}
 	second := former.Member{Machine: "b"}
-	object := &metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.EraseFormerMembersAnnotation: "a, b"}}
+	object := &metav1.ObjectMeta{Annotations: consenttest.Recording(
+		consents.Entry{Kind: consents.FormerMember, ID: former.Erasure("a").ID()}, consents.Entry{Kind: consents.FormerMember, ID: former.Erasure("b").ID()},
+	)}
 
 	// Only b is stored, once although it is added twice, so the permission for a is dropped.
 	former.Members{}.With(second).With(second).Store(object)
@@ -81,6 +84,6 @@ func TestConsentEndsWithItsMember(t *testing.T) {
 func TestAContainerIsCreatedAgainInsteadOfErased(t *testing.T) {
 	g := NewWithT(t)
 
-	g.Expect(former.Member{Host: "h"}.Remedy("c")).To(ContainSubstring("erase h --cluster c"))
-	g.Expect(former.Member{Host: "h", Container: true}.Remedy("c")).To(And(ContainSubstring("delete the container"), Not(ContainSubstring("erase"))))
+	g.Expect(former.Member{Machine: "a", Host: "h"}.Remedy("c")).To(ContainSubstring("accept " + former.Erasure("a").ID() + " --cluster c"))
+	g.Expect(former.Member{Host: "h", Container: true}.Remedy("c")).To(And(ContainSubstring("delete the container"), Not(ContainSubstring("accept"))))
 }

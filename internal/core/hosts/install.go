@@ -25,7 +25,7 @@ type Install struct {
 
 	Target Target
 
-	// Unconfirmed is set while a volume waits for the user to name its disk.
+	// Unconfirmed is set while a volume waits for the user to accept its disk.
 	Unconfirmed Status
 
 	// SameHostname names another host of the Cluster whose record has the config's hostname, or is empty.

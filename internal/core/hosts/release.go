@@ -8,7 +8,7 @@ import (
 	"time"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/former"
 )
 
 // release handles a host that may be a node, and whose TalosHostMachine is being deleted or is gone.
@@ -196,7 +196,7 @@ func (s Snapshot) retainedBecause(why string) Status {
 
 	if s.Claimant.FormerMember {
 		return s.status(infrastructurev1.RetainedReason, "may still hold secrets and etcd's data, because %s. Ichor shuts it down whenever it responds. "+
-			"To reuse it, run %s, and then switch it on", why, prose.Command("erase", s.Name, "--cluster", s.Record.Claim.ClusterName))
+			"To reuse it, run %s, and then switch it on", why, former.Erasure(s.Record.Claim.MachineName).Command())
 	}
 
 	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, save what you need, "+

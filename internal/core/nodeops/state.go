@@ -13,6 +13,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
@@ -28,9 +29,9 @@ type State struct {
 	// Abort is true from the user's request to abort the operation until Next has acted on it.
 	Abort bool
 
-	// Volumes are those that the node has had ready. AcceptDisks is true from the user's request until Next has acted on it.
-	Volumes     volumes.Known
-	AcceptDisks bool
+	// Volumes are those that the node has had ready. GivenUp are the user's consents to their loss, until Next has acted on them.
+	Volumes volumes.Known
+	GivenUp consents.Record
 
 	// Unreadable names the annotations that could not be parsed. Their parts are empty, and Store leaves them as they are.
 	Unreadable []string
@@ -68,7 +69,7 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 		invalid error
 	)
 
-	_, state.AcceptDisks = machine.Annotations[controlplanev1.AcceptDisksAnnotation]
+	state.GivenUp = consents.Read(machine.Annotations).Of(consents.LostVolume)
 
 	parts := state.fieldsByAnnotation()
 
@@ -152,8 +153,8 @@ func (s State) Store(annotations map[string]string) error {
 		annotations[name] = string(value)
 	}
 
-	if !s.AcceptDisks {
-		delete(annotations, controlplanev1.AcceptDisksAnnotation)
+	if len(s.GivenUp) == 0 {
+		consents.Remove(annotations, consents.LostVolume, consents.All)
 	}
 
 	if len(s.Unreadable) == 0 {

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 )
 
 const defaultStallTimeout = 30 * time.Minute
@@ -72,11 +73,13 @@ type Request struct {
 	Gone bool
 }
 
-// WithAnnotations returns the request with Acknowledged and AcceptedLosses taken from the annotations of a Machine.
+// WithAnnotations returns the request with Acknowledged and AcceptedLosses taken from the annotations of a Machine:
+// its standing policy, and its one-time consents.
 func (r Request) WithAnnotations(annotations map[string]string) Request {
 	names := func(key string) []string { return strings.Fields(strings.ReplaceAll(annotations[key], ",", " ")) }
-	r.Acknowledged = names(bootstrapv1.AcknowledgeStrictLocalAnnotation)
-	r.AcceptedLosses = names(bootstrapv1.AcceptDataLossAnnotation)
+	record := consents.Read(annotations)
+	r.Acknowledged = append(names(bootstrapv1.AcknowledgeStrictLocalAnnotation), record.Subjects(consents.StrictLocal)...)
+	r.AcceptedLosses = append(names(bootstrapv1.AcceptDataLossAnnotation), record.Subjects(consents.DataLoss)...)
 
 	return r
 }

@@ -104,6 +104,7 @@ func (v Verdict) And(other Verdict) Verdict {
 	}
 
 	both.Volumes = slices.Concat(v.Volumes, other.Volumes)
+	both.StrandedOSDs = slices.Concat(v.StrandedOSDs, other.StrandedOSDs)
 	both.Warnings = slices.Concat(v.Warnings, other.Warnings)
 	both.KeepsPods = v.KeepsPods || other.KeepsPods
 

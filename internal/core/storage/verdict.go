@@ -106,6 +106,9 @@ type Verdict struct {
 	// Volumes are the volumes that use the node, sorted by name, followed by the backing images that block it.
 	Volumes []VolumeVerdict
 
+	// StrandedOSDs are those whose data no other node can take.
+	StrandedOSDs []string
+
 	Eviction Eviction
 	Warnings []string
 

@@ -4,12 +4,10 @@ package storage
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -20,35 +18,29 @@ const (
 
 	// briefLength leaves room for a hold in a message that is limited to 1 KiB.
 	briefLength = 900
+
+	// briefOfferLength is how much of that an offer may take from the cause.
+	briefOfferLength = 600
 )
 
 // WayOut names what a held deletion would lose, and the one command that lets it continue. If accepting the loss of
 // the volumes does not satisfy the systems, that command removes the storage hooks.
 func WayOut(machine *clusterv1.Machine, systems System, request Request) string {
-	verdict := systems.Delete(request)
-
-	var names, claims []string
-
-	for _, volume := range verdict.Blocking() {
-		names = append(names, volume.Name)
-		claims = append(claims, volume.claimOrName())
+	if offer := OfferDeletion(machine, systems, request); offer != "" {
+		return offer
 	}
 
-	if len(names) == 0 {
+	verdict := systems.Delete(request)
+	if len(verdict.losses()) == 0 {
 		return UncheckedWayOut(machine)
 	}
 
-	slices.Sort(claims)
-	loss := " and give up this node's data of " + strings.Join(slices.Compact(claims), ", ")
+	return wayOut(verdict.givingUp()+" without a further check", removeHooks(machine))
+}
 
-	// The annotation is overwritten, so it must repeat what is already accepted.
-	request.AcceptedLosses = slices.Compact(slices.Sorted(slices.Values(slices.Concat(request.AcceptedLosses, names))))
-
-	if verdict.MayStart() || !systems.Delete(request).MayStart() {
-		return wayOut(loss+" without a further check", removeHooks(machine))
-	}
-
-	return wayOut(loss, kubectl("annotate", machine, "--overwrite", bootstrapv1.AcceptDataLossAnnotation+"="+strings.Join(request.AcceptedLosses, ",")))
+// OfferDeletion is OfferLoss for the deletion of a Machine, with a command that names its Cluster.
+func OfferDeletion(machine *clusterv1.Machine, systems System, request Request) string {
+	return prose.ForCluster(OfferLoss(machine.Name, systems.Delete, request), machine.Namespace, machine.Spec.ClusterName)
 }
 
 // UncheckedWayOut is WayOut for a deletion whose volumes are unknown.
@@ -81,7 +73,11 @@ func BriefHold(machine *clusterv1.Machine, message string) string {
 		return message
 	}
 
-	cause, _, _ := strings.Cut(message, ". "+wayOutPrefix)
+	cause, way, _ := strings.Cut(message, ". "+wayOutPrefix)
+	if strings.Contains(way, "ichor accept ") && len(way) <= briefOfferLength {
+		return prose.ShortenTo(message, briefLength)
+	}
+
 	rest := ". For the rest, run in the management cluster: " + kubectl("describe", machine)
 
 	return prose.ShortenTo(cause, briefLength-len(rest)) + rest

@@ -48,7 +48,7 @@ func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	failed := l.up(1)
 	l.Expect(string(worker.ActiveConfig())).NotTo(ContainSubstring("85%"))
 	l.Expect(failed).To(MatchRegexp(`is blocked:\n.*Failed: failed to .*\n.*\nThe change comes from TalosConfigPatch \S+ \(\S*eviction.yaml:\d+\)\n`))
-	l.follow(failed, "insist")
+	l.Expect(l.follow(failed, "accept", "--yes")).To(ContainSubstring("Stored your consent"))
 
 	// The patch reaches the node again only because of that command.
 	l.killAt("ApplyConfiguration", "lab-worker-1")

@@ -279,13 +279,13 @@ func upArguments(flags ...string) []string {
 }
 
 // follow runs the command with a name that an output advises, exactly as it is printed.
-func (l *lab) follow(output, name string) string {
+func (l *lab) follow(output, name string, flags ...string) string {
 	l.t.Helper()
 
 	advice := regexp.MustCompile(`run 'clusterctl-ichor (` + name + ` [^']+)'`).FindStringSubmatch(output)
 	l.Expect(advice).To(HaveLen(2), "the output advises no %s command", name)
 
-	return l.succeeds(strings.Fields(advice[1])...)
+	return l.succeeds(append(strings.Fields(advice[1]), flags...)...)
 }
 
 // up runs `clusterctl ichor up` to completion, and checks that it leaves no process behind.

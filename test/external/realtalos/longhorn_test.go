@@ -226,11 +226,8 @@ func (r *run) deleteUnreachableWorkers() {
 
 	r.storage.powerOff(holder)
 	machine := r.deleteMachineOn(holder)
-	r.deletionWaits(machine, metav1.ConditionFalse, "claim default/"+singleClaim, bootstrapv1.AcceptDataLossAnnotation)
-
-	volume, err := r.volumeOf(singleClaim)
-	r.Expect(err).NotTo(HaveOccurred())
-	r.Annotate(&clusterv1.Machine{}, machine, bootstrapv1.AcceptDataLossAnnotation, volume.Name)
+	r.deletionWaits(machine, metav1.ConditionFalse, "claim default/"+singleClaim, "accept data-loss-")
+	r.AcceptOn(machine, controlplanev1.MachineStorageEvacuatedCondition)
 	r.hooksAreRemoved(machine)
 }
 

@@ -22,6 +22,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -38,7 +39,7 @@ const (
 	talosTimeout = 10 * time.Second
 )
 
-var insistID = regexp.MustCompile(`clusterctl ichor insist ([\w-]+)`)
+var insistID = regexp.MustCompile(`clusterctl ichor accept ([\w-]+)`)
 
 // change describes a TalosConfigPatch. The steps in this file use harmful changes that leave every process healthy.
 type change struct {
@@ -241,7 +242,7 @@ func (r *run) insistOn(c change) map[string]string {
 
 	id := r.isTakenBack(c, previous)
 
-	r.Annotate(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.InsistAnnotation, id)
+	r.Accept(prose.Command("accept", id))
 	r.Eventually(r.readConfigs).ShouldNot(Equal(previous))
 	r.reachesControlPlane(previous)
 

@@ -262,7 +262,7 @@ var onlyControllerManager = regexp.MustCompile(` at KubeControllerManagerConfig\
 const servedBeforeTry = "served before the try"
 
 func (a *audit) insists() bool {
-	return metav1.HasAnnotation(Get(a.Cluster, ClusterName, &controlplanev1.TalosControlPlane{}).ObjectMeta, controlplanev1.InsistAnnotation)
+	return a.hasInsisted.Load()
 }
 
 func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {

@@ -155,6 +155,9 @@ type Cluster struct {
 	options     func(*nodeoperations.Reconciler)
 	stopManager func()
 
+	// hasInsisted is true once the user has insisted on a change.
+	hasInsisted atomic.Bool
+
 	// writes counts the manager's updates and patches.
 	writes atomic.Int64
 

@@ -40,12 +40,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	ctrlconfig "sigs.k8s.io/controller-runtime/pkg/config"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosconsent"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
@@ -210,7 +212,8 @@ func (c *Cluster) StartManager() {
 	pool := talos.NewPool(talos.Options{Dial: func(ctx context.Context, address string) (net.Conn, error) {
 		return c.Network.dialFromManager(ctx, "tcp", address)
 	}})
-	Must(errors.Join(mgr.Add(pool), c.reconciler(ctx, mgr, pool)))
+	consents := &talosconsent.Reconciler{Client: api, APIReader: api, Recorder: c.Audit, Clock: clock.RealClock{}}
+	Must(errors.Join(mgr.Add(pool), c.reconciler(ctx, mgr, pool), consents.SetupWithManager(mgr, controller.Options{})))
 
 	ended := make(chan error)
 	stopOther := c.stopManager

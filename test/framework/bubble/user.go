@@ -8,7 +8,6 @@ import (
 	stdx509 "crypto/x509"
 	"errors"
 	"net"
-	"regexp"
 	"strings"
 	"testing/synctest"
 	"time"
@@ -157,15 +156,6 @@ func (c *Cluster) Unlock(prefix string) {
 func (c *Cluster) DeleteMachine(name string) {
 	Must(c.API.Delete(c.Ctx, c.Machine(name)))
 	c.EditMachines(name, func(m *clusterv1.Machine) { m.Generation++ })
-}
-
-// Insist follows the plan's advice on how to get a change that was taken back.
-func (c *Cluster) Insist() {
-	c.T.Helper()
-	c.Reports(controlplanev1.OperationFailedReason, "ichor insist")
-
-	id := regexp.MustCompile(`ichor insist (\w+)`).FindStringSubmatch(c.Plan().Message)[1]
-	c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) { tcp.Annotations[controlplanev1.InsistAnnotation] = id })
 }
 
 // SetFaults spares the node's kubelet a restart if nothing changes.

@@ -13,10 +13,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/rest"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/stage"
@@ -116,6 +119,24 @@ func (s *Scenario) Ichor(args ...string) (string, int) {
 	exit := cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace}), "test", streams)
 
 	return out.String(), exit
+}
+
+// Accept runs the accept command that a message offers.
+func (s *Scenario) Accept(message string) {
+	s.t.Helper()
+
+	output, exit := s.Ichor("accept", consenttest.ID(message), "--cluster", Cluster, "--yes")
+	s.Expect(exit).To(BeZero(), "%s\n%s", message, output)
+}
+
+// AcceptOn waits until a condition of a Machine offers a consent, and gives it.
+func (s *Scenario) AcceptOn(name, condition string) {
+	s.t.Helper()
+
+	machine := &clusterv1.Machine{}
+	s.AwaitCondition(machine, name, condition, metav1.ConditionFalse, "ichor accept ")
+	s.Expect(s.Client.Get(s.Ctx, client.ObjectKey{Namespace: s.Namespace, Name: name}, machine)).To(Succeed())
+	s.Accept(conditions.GetMessage(machine, condition))
 }
 
 // Move moves the namespace with clusterctl.

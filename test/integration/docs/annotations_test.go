@@ -25,5 +25,5 @@ func TestDocumentedRequestsAreNotKeptInAReplacement(t *testing.T) {
 	}
 
 	NewWithT(t).Expect(kept).To(ConsistOf(
-		"cluster-config", "etcd-lost", "kept-for", "last-known-node", "node-operations", "served-elsewhere", "survivor"))
+		"cluster-config", "kept-for", "last-known-node", "node-operations", "survivor"))
 }

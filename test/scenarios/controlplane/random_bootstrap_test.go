@@ -83,7 +83,7 @@ func (s *scenario) asksOrComesUp(replicas int32) (asks bool) {
 
 	chosen := s.bootstrapRecord().Machine
 	s.Expect(names(s.ControlPlaneMachines())).NotTo(ContainElement(chosen))
-	s.Plans(controlplanev1.PlanBootstrapMachineGoneReason, chosen, controlplanev1.EtcdLostAnnotation)
+	s.Plans(controlplanev1.PlanBootstrapMachineGoneReason, chosen, "accept etcd-lost-")
 	s.Expect(s.Bootstraps()).To(BeNumerically("<=", 1))
 
 	return true

@@ -34,14 +34,15 @@ func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) 
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "cp", Labels: tcp.Labels, OwnerReferences: tcp.OwnerReferences}, Spec: tcp.Spec,
 	}
 	s.Expect(s.Client.Create(s.Ctx, again)).To(Succeed())
-	s.Plans(controlplanev1.PlanControlPlaneLostReason, controlplanev1.EtcdLostAnnotation, first)
+	s.Plans(controlplanev1.PlanControlPlaneLostReason, "accept etcd-lost-", first)
 	s.Steady()
 	s.Expect(s.ControlPlaneMachines()).To(BeEmpty())
 
-	s.Annotate(again, "cp", controlplanev1.EtcdLostAnnotation, first)
+	s.Accept(s.ControlPlane().Status.Plan.Message)
 
 	s.Expect(s.Settled(1)[0].Name).NotTo(Equal(first))
 	s.Expect(s.Bootstraps()).To(Equal(2), "number of etcd clusters created")
+	s.Eventually(s.ControlPlane).Should(HaveField("Annotations", Not(HaveKey(controlplanev1.ConsentsAnnotation))))
 	s.Steady()
 	s.DeleteCluster()
 }

@@ -48,7 +48,7 @@ func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 			g.Expect(s.Bootstraps()).To(Equal(1))
 		}).WithTimeout(time.Minute).WithPolling(time.Second).Should(Succeed())
 		moved.AwaitCondition(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.InitializedCondition, metav1.ConditionFalse,
-			controlplanev1.ServedElsewhereAnnotation)
+			"accept served-elsewhere-")
 	}
 
 	waits()
@@ -56,9 +56,7 @@ func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 	moved.Restart(installation.ControlPlane)
 	waits()
 
-	moved.change(func(tcp *controlplanev1.TalosControlPlane) {
-		delete(tcp.Annotations, controlplanev1.ServedElsewhereAnnotation)
-	})
+	moved.Accept(moved.ControlPlane().Status.Plan.Message)
 	moved.Settled(1)
 	s.Expect(s.Bootstraps()).To(Equal(2))
 	moved.DeleteCluster()

@@ -104,7 +104,7 @@ func TestLeavingSomethingOutLosesNoData(t *testing.T) {
 	before := e.nodeStates(all...)
 
 	held := func() {
-		e.evacuation("local", "False EvacuationBlocked: .*claim default/orders.*"+bootstrapv1.AcceptDataLossAnnotation)
+		e.evacuation("local", "False EvacuationBlocked: .*claim default/orders.*accept data-loss-")
 		e.evacuation("ceph", "Unknown StorageUnknown: The state of Ceph.*storageChecks.ceph to Ignore")
 		e.evacuation(longhornNodes[0], "False")
 		e.Consistently(func() map[string]string { return e.nodeStates(all...) }, scenario.Quiet).Should(Equal(before))

@@ -19,7 +19,7 @@ import (
 )
 
 // The TalosStorage's selector matches a USB disk that holds data, which Talos would overwrite. The host must get no
-// config until the Machine's annotation names that disk's serial number.
+// config until the user accepts that, by the ID that the Machine's condition mirrors.
 func TestNewHostKeepsADiskWithDataUntilTheUserNamesIt(t *testing.T) {
 	t.Parallel()
 
@@ -34,9 +34,9 @@ func TestNewHostKeepsADiskWithDataUntilTheUserNamesIt(t *testing.T) {
 	l.nodes["used"] = l.Boot(talossim.NodeOptions{Name: "used", Disks: []talossim.Disk{{Name: "vda", Size: 20 << 30}, backups}})
 	l.Create(builder.These{builder.Host("used", l.nodes["used"].Address())}, machineOn(builder.Hosts{HostName: "used"}, "used"))
 
-	l.HostIs("used", infrastructurev1.HostClaimed, controlplanev1.DiskHoldsDataReason, `overwrite-disks="BACKUPS"`)
+	l.HostIs("used", infrastructurev1.HostClaimed, controlplanev1.DiskHoldsDataReason, "accept overwrite-disks-")
 	l.Consistently(func() int { return l.nodes["used"].CallCount("ApplyConfiguration") }, scenario.Quiet).Should(BeZero())
 
-	l.Annotate(&clusterv1.Machine{}, "used", controlplanev1.OverwriteDisksAnnotation, "BACKUPS")
+	l.AcceptOn("used", clusterv1.MachineInfrastructureReadyCondition)
 	l.HostIs("used", provisioned, infrastructurev1.ProvisionedReason)
 }

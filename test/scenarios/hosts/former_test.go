@@ -108,14 +108,14 @@ func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
 
 	l.Step("the printed command makes them members again", func() {
 		for _, name := range dead {
-			l.HostIs(name, retained, infrastructurev1.RetainedReason, "ichor erase "+name)
-			l.Expect(paste(conditions.GetMessage(l.Host(name), infrastructurev1.ReadyCondition), "--yes")).To(ContainSubstring("Switch it on"))
+			l.HostIs(name, retained, infrastructurev1.RetainedReason, "ichor accept former-member-")
+			l.Expect(paste(conditions.GetMessage(l.Host(name), infrastructurev1.ReadyCondition), "--yes")).To(ContainSubstring("Accepted"))
 			l.Expect(l.nodes[name].PowerOn(l.Ctx)).To(Succeed())
 			l.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
 		}
 
 		l.Settled(3)
 		l.Expect(l.Workload().Get(l.Ctx, client.ObjectKeyFromObject(written), written)).To(Succeed())
-		l.Expect(l.ControlPlane().Annotations).NotTo(Or(HaveKey(controlplanev1.FormerMembersAnnotation), HaveKey(controlplanev1.EraseFormerMembersAnnotation)))
+		l.Expect(l.ControlPlane().Annotations).NotTo(Or(HaveKey(controlplanev1.FormerMembersAnnotation), HaveKey(controlplanev1.ConsentsAnnotation)))
 	})
 }

@@ -33,11 +33,7 @@ func (c *cluster) followWayOut(machine string) {
 
 	c.edit(machine, func(meta *metav1.ObjectMeta) {
 		for argument := range strings.FieldsSeq(arguments) {
-			if key, value, sets := strings.Cut(argument, "="); sets {
-				meta.Annotations[key] = value
-			} else {
-				delete(meta.Annotations, strings.TrimSuffix(argument, "-"))
-			}
+			delete(meta.Annotations, strings.TrimSuffix(argument, "-"))
 		}
 	})
 }
@@ -62,13 +58,13 @@ func TestStoppedMachineKeepsItsVolumesUntilTheCommandOfItsHoldIsRun(t *testing.T
 	c.StartDeletion(&clusterv1.Machine{}, "w1")
 
 	c.Eventually(c.holdOf).WithArguments("w1").Should(ContainSubstring("9 volumes block"))
-	c.Consistently(c.holdOf).WithArguments("w1").WithTimeout(tier.ByClock(3*time.Second, time.Minute)).Should(ContainSubstring("accept-data-loss=pv-cache-0,"))
+	c.Consistently(c.holdOf).WithArguments("w1").WithTimeout(tier.ByClock(3*time.Second, time.Minute)).Should(ContainSubstring("[pv-cache-0 pv-cache-1 "))
 
 	for i := range 9 {
 		c.Expect(c.holdOf("w1")).To(ContainSubstring("default/cache-%d", i))
 	}
 
-	c.followWayOut("w1")
+	c.Accept(c.holdOf("w1"))
 	c.Gone(&clusterv1.Machine{}, "w1")
 }
 

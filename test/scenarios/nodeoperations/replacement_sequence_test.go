@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -17,8 +16,9 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -209,18 +209,16 @@ func (r *replacements) await(assert func(Gomega)) {
 	}).WithPolling(3*time.Second).WithTimeout(25*time.Minute).MustPassRepeatedly(3).Should(Succeed(), func() string { return r.run("plan") })
 }
 
-var consentCommand = regexp.MustCompile(`kubectl annotate -n \S+ machines\S* (\S+) --overwrite ` + bootstrapv1.AcceptDataLossAnnotation + `=([\w,-]+)`)
-
 // converge runs each command that the control plane's status names, until nothing is left to do.
 func (r *replacements) converge() {
 	r.await(func(g Gomega) {
 		tcp := r.ControlPlane()
 
 		for _, message := range []string{tcp.Status.Plan.Message, conditions.GetMessage(tcp, controlplanev1.NodeOperationsCondition)} {
-			if command := consentCommand.FindStringSubmatch(message); command != nil && slices.Contains(r.withVolume, command[1]) {
-				r.log("run %s", command[0])
-				r.withVolume = slices.DeleteFunc(r.withVolume, func(name string) bool { return name == command[1] })
-				r.Annotate(&clusterv1.Machine{}, command[1], bootstrapv1.AcceptDataLossAnnotation, command[2])
+			if offer, found := consents.Find(consenttest.ID(message), []string{message}, r.withVolume); found {
+				r.log("accept %s", offer.Entry.ID)
+				r.withVolume = slices.DeleteFunc(r.withVolume, func(name string) bool { return name == offer.Machine })
+				r.Accept(message)
 			}
 		}
 

@@ -18,7 +18,6 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -174,7 +173,7 @@ func TestWorkersAreDeletedOnlyIfThatCanFinishAndTheWindowIsOpen(t *testing.T) {
 	c.Step("and then for consent", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Windows = nil })
 		c.Plans(controlplanev1.StorageEvacuationBlockedReason, "Waiting to delete Machine "+w[0], "default/orders")
-		c.heldBeforeDeletion(w[0], controlplanev1.StorageEvacuationBlockedReason, bootstrapv1.AcceptDataLossAnnotation)
+		c.heldBeforeDeletion(w[0], controlplanev1.StorageEvacuationBlockedReason, "accept data-loss-")
 	})
 	c.Step("reverting the edit ends the matter, also outside the window", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.Windows = leapDay })
@@ -215,7 +214,7 @@ func TestDeadWorkerWithAVolumeIsReplacedAtOnceAndCanReturn(t *testing.T) {
 	})
 	c.Step("it dies for good", dies)
 	c.Step("the user gives its volume up", func() {
-		c.Annotate(&clusterv1.Machine{}, w[0], bootstrapv1.AcceptDataLossAnnotation, "pv-orders")
+		c.AcceptOn(w[0], controlplanev1.MachineDeletionAllowedCondition)
 		c.Gone(&clusterv1.Machine{}, w[0])
 		c.workers = c.servingWorkers()
 		c.Expect(c.workers).To(HaveLen(2))

@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -51,7 +52,7 @@ var volumeStories = map[string]bubble.Story{
 		c.Expect(c.Node("w2").CallCount("ApplyConfiguration")).To(BeZero())
 
 		selectDisk(c, "!system_disk")
-		c.Reports(controlplanev1.DiskHoldsDataReason, "OVERWRITES the data on /dev/vdb", `overwrite-disks="used"`)
+		c.Reports(controlplanev1.DiskHoldsDataReason, "OVERWRITES the data on /dev/vdb", "accept overwrite-disks-")
 		c.StaysPut()
 
 		selectDisk(c, `disk.transport == "nvme"`)
@@ -86,12 +87,12 @@ var volumeStories = map[string]bubble.Story{
 		c.Reports(controlplanev1.DiskHoldsDataReason)
 
 		c.Node("w1").SetFaults(talossim.Faults{NotMounted: "u-longhorn"})
-		c.Annotate("w1", controlplanev1.OverwriteDisksAnnotation, "used")
+		c.Accept("w1", consents.OverwriteDisks)
 		c.Reports(controlplanev1.PlanOperationRunningReason, "volume u-longhorn is ready, but not mounted")
 
 		c.Node("w1").SetFaults(talossim.Faults{})
 		c.Converge()
-		c.Expect(c.Machine("w1").Annotations).NotTo(Or(HaveKey(bootstrapv1.UnreadyVolumesAnnotation), HaveKey(controlplanev1.OverwriteDisksAnnotation)))
+		c.Expect(c.Machine("w1").Annotations).NotTo(Or(HaveKey(bootstrapv1.UnreadyVolumesAnnotation), HaveKey(controlplanev1.ConsentsAnnotation)))
 	}),
 	"volume-of-a-new-machine-selects-a-used-disk": bubble.Shape{Disks: map[string][]talossim.Disk{"w1": dataDisks}}.Story(func(c *bubble.Cluster) {
 		node := c.CreateMachine("w1", bubble.TalosFirst)

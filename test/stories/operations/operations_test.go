@@ -106,6 +106,11 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 			c.Node("w2").SetFaults(bubble.NotReady)
 			c.Reports(controlplanev1.PlanUpToDateReason, "not all are healthy: Machine w2") // after insisting, nothing is taken back
 			c.Repair()
+
+			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.PruneManifests = new(true) })
+			c.RunUntil("the edit has ended the consent", func() bool {
+				return bubble.Get(c, bubble.ClusterName, &controlplanev1.TalosControlPlane{}).Annotations[controlplanev1.ConsentsAnnotation] == ""
+			})
 		}),
 	})
 }

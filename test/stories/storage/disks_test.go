@@ -11,6 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -57,7 +58,7 @@ func TestRebootWithoutADiskEndsOnlyOnceTheDiskIsBack(t *testing.T) {
 
 				c.Node("w1").LoseDiskAtBoot(disk)
 				c.RequestReboot("w")
-				c.Reports(controlplanev1.OperationStuckReason, "Machine w1", "was on disk", "accept-disks w1")
+				c.Reports(controlplanev1.OperationStuckReason, "Machine w1", "was on disk", "accept the new volume")
 				c.Expect(c.Cordoned("w1")).To(BeTrue())
 				c.Expect(identityAt(c, "w1", path)).To(BeEmpty(), "no new volume")
 				c.Expect(c.Node("w2").Boots()).To(Equal(1))
@@ -80,9 +81,9 @@ func TestReplacedAndDuplicatedVolumesAreReportedWithBothDisks(t *testing.T) {
 		c.Reports(controlplanev1.OperationStuckReason, "u-longhorn was on disk first, and has been replaced by another on disk second")
 		c.Expect(c.Cordoned("w1")).To(BeTrue())
 
-		c.Annotate("w1", controlplanev1.AcceptDisksAnnotation, "")
+		c.Accept("w1", consents.LostVolume)
 		c.Converge()
-		c.Expect(c.Machine("w1").Annotations).NotTo(HaveKey(controlplanev1.AcceptDisksAnnotation))
+		c.Expect(c.Consents("w1")).To(BeEmpty())
 
 		c.Node("w1").ReturnDisk()
 		c.Reports(controlplanev1.VolumeLostReason, "u-longhorn is in use on disk second, and also exists on disk first")
@@ -114,7 +115,7 @@ func TestDiskThatIsLostInAnUpgradeStopsItUntilANewOneIsAccepted(t *testing.T) {
 		c.Expect(c.Cordoned("w1")).To(BeTrue())
 		c.Expect(c.Node("w2").Boots()).To(Equal(1))
 
-		c.Annotate("w1", controlplanev1.AcceptDisksAnnotation, "")
+		c.Accept("w1", consents.LostVolume)
 		c.RunUntil("w1 is back in service", func() bool { return !c.Cordoned("w1") })
 		c.Retry()
 		c.Upgraded("w2")
@@ -133,10 +134,10 @@ func TestVolumeOnTheWrongDiskMovesOnceItsDataIsGivenUp(t *testing.T) {
 			And(HavePrefix("Machine w1: volume u-longhorn-b is unsafe"), ContainSubstring("to move it, set a minSize"))))
 
 		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.AdditionalDisks[0].Volume.MinSize = "1TB" })
-		c.Reports(controlplanev1.ConfigNotApplicableReason, "u-longhorn-b on disk first", "accept-disks w1 --erase "+misplaced)
+		c.Reports(controlplanev1.ConfigNotApplicableReason, "u-longhorn-b on disk first", "["+misplaced+"]")
 
-		c.Annotate("w1", controlplanev1.EraseVolumesAnnotation, misplaced)
-		c.RunUntil("w1 has its config", func() bool { return c.Machine("w1").Annotations[controlplanev1.EraseVolumesAnnotation] == "" })
+		c.Accept("w1", consents.EraseVolumes)
+		c.RunUntil("w1 has its config", func() bool { return len(c.Consents("w1")) == 0 })
 		c.Expect(c.Machine("w1").Annotations[controlplanev1.VolumesAnnotation]).To(ContainSubstring(identityAt(c, "w1", secondDisk) + `","disk":"disk second"`))
 		c.Expect(identityAt(c, "w1", firstDisk)).To(Equal(kept))
 		c.Expect(c.Cordoned("w1")).To(BeFalse())
@@ -146,8 +147,9 @@ func TestVolumeOnTheWrongDiskMovesOnceItsDataIsGivenUp(t *testing.T) {
 		c.Expect(c.Plan().Warnings).To(ContainElement(And(HavePrefix("Machine w1: volume u-longhorn is unsafe"), ContainSubstring("set its minSize to 1728GB"))))
 
 		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.Volume.MinSize = "1728GB" })
-		c.Annotate("w2", controlplanev1.EraseVolumesAnnotation, identityAt(c, "w2", secondDisk))
+		c.Annotate("w2", controlplanev1.EraseVolumesAnnotation, identityAt(c, "w2", secondDisk)) // as an earlier release has stored it
 		c.Converge()
+		c.Expect(c.Machine("w2").Annotations).NotTo(Or(HaveKey(controlplanev1.EraseVolumesAnnotation), HaveKey(controlplanev1.ConsentsAnnotation)))
 		c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("unsafe")))
 	})
 }
@@ -200,11 +202,34 @@ func TestVolumeWithALastReplicaIsNotErased(t *testing.T) {
 			object.Spec.Reboot.SingleReplica = bootstrapv1.SingleReplicaAllowStopped
 			object.Spec.AdditionalDisks[0].Volume.MinSize = "1TB"
 		})
-		c.Annotate("w1", controlplanev1.EraseVolumesAnnotation, identityAt(c, "w1", secondDisk))
+		c.Accept("w1", consents.EraseVolumes)
 		c.RunFor(5 * time.Minute)
-		c.Reports(controlplanev1.StorageBlockedReason, "only")
+		c.Reports(controlplanev1.StorageBlockedReason, "only", "accept data-loss-")
 		c.Expect(c.Node("w1").Boots()).To(Equal(1))
 
 		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.AdditionalDisks[0].Volume.MinSize = "100GiB" })
+	})
+}
+
+func TestConsentToTheDowntimeOfAStrictLocalVolumeCoversOneReboot(t *testing.T) {
+	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
+		c.LonghornSettings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
+		sim := c.InstallLonghorn("")
+		bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("local").Size(256<<20, 64<<20).On("w1").Locality("strict-local")))
+
+		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) {
+			object.Spec.Reboot.StrictLocal = bootstrapv1.StrictLocalAllowWithAcknowledgement
+		})
+
+		for boots := 1; boots <= 2; boots++ {
+			c.RequestReboot("w1")
+			c.Offered("w1", consents.StrictLocal)
+			c.Expect(c.Node("w1").Boots()).To(Equal(boots))
+
+			c.Accept("w1", consents.StrictLocal)
+			c.Converge()
+			c.Expect(c.Node("w1").Boots()).To(Equal(boots + 1))
+			c.Expect(c.Consents("w1")).To(BeEmpty())
+		}
 	})
 }

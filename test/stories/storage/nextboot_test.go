@@ -11,6 +11,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -60,10 +61,10 @@ func TestDiskThatVanishesFromAnIdleNodeIsReportedAndHoldsItsUpgrade(t *testing.T
 		c.Expect(c.Node("w1").Boots()).To(Equal(1))
 
 		c.RequestReboot("w1")
-		c.Reports(controlplanev1.OperationStuckReason, "put in a blank one", "accept-disks w1")
+		c.Reports(controlplanev1.OperationStuckReason, "put in a blank one", "accept the new volume")
 		c.Node("w1").ReplaceDisk()
 		c.Reports(controlplanev1.OperationStuckReason, "has been replaced")
-		c.Annotate("w1", controlplanev1.AcceptDisksAnnotation, "")
+		c.Accept("w1", consents.LostVolume)
 		c.RunUntil("w1 is upgraded", func() bool { return c.Node("w1").Version() == bubble.TalosNext })
 	})
 }

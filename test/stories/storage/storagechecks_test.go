@@ -12,8 +12,8 @@ import (
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
@@ -54,7 +54,7 @@ func TestLocalVolumesWarnAndThenHoldDeletionsUntilTheirLossIsAccepted(t *testing
 		c.Reports(controlplanev1.StorageEvacuationBlockedReason, "is being deleted", "claim default/db-w")
 		c.Expect(c.Plan().Summary).To(And(HaveField("UpToDate", 1), HaveField("Total", 3)))
 
-		c.Annotate("w", bootstrapv1.AcceptDataLossAnnotation, "pv-db-w2")
+		c.Accept("w2", consents.DataLoss)
 		c.RunUntil("w2 is gone", func() bool { return !exists(c, "w2") })
 		c.Expect(exists(c, "w1")).To(BeTrue())
 

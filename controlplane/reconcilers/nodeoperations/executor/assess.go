@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
@@ -220,7 +221,7 @@ func (a *assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.N
 		a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
 		history.HandledRebootRequest, history.InstalledUpgrade != nil, history.LastConfigReboot, a.state.Interrupted(), node.Facts(), takeBackTarget,
 		a.state.Volumes, annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(config),
-		annotations[controlplanev1.OverwriteDisksAnnotation], annotations[controlplanev1.EraseVolumesAnnotation]))
+		consents.Read(annotations)))
 }
 
 // withoutLightTrial returns the node as it was before a light change that is now in Talos' try mode: with its

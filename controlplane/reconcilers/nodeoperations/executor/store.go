@@ -62,10 +62,12 @@ func (s *stateStore) write(ctx context.Context, seen *observation, next nodeops.
 		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = seen.lastKnownNode
 	}
 
+	spendConsents(changed.Annotations, &seen.poll, &s.state, &next)
+
 	err := errors.Join(
 		next.Store(changed.Annotations),
 		annotateConfig(changed.Annotations, s.scope.TCP, &seen.poll, &s.state, &next),
-		annotateVolumes(changed.Annotations, &seen.poll, &s.state, &next),
+		annotateVolumes(changed.Annotations, &seen.poll, &next),
 	)
 	if err != nil || maps.Equal(changed.Annotations, s.machine.Annotations) {
 		return err
@@ -194,19 +196,10 @@ func (p *poll) desiredInputs() []bootstrapv1.RenderedInput {
 	return inputs
 }
 
-// annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's
-// consent to overwrite disks once that has been used, because a device path may name another disk after the next boot.
-func annotateVolumes(annotations map[string]string, polled *poll, before, next *nodeops.State) error {
+// annotateVolumes records the volumes that are not ready, for the status of TalosStorages.
+func annotateVolumes(annotations map[string]string, polled *poll, next *nodeops.State) error {
 	if unreachable := polled.Node.Active == nil; unreachable || next.Running() {
 		return nil
-	}
-
-	if applied := nodeops.Hash(polled.Node.Active) == before.Record.Work.ConfigHash; applied && before.Record.Work.Formats {
-		delete(annotations, controlplanev1.OverwriteDisksAnnotation)
-	}
-
-	if polled.Assessment.InSync { // no volume is left to erase
-		delete(annotations, controlplanev1.EraseVolumesAnnotation)
 	}
 
 	unready := polled.Node.Volumes.Unready()

@@ -391,7 +391,7 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 // to take a change back.
 func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	insisted := func(f *scopetest.Fixture) {
-		f.TCP.Annotations[controlplanev1.InsistAnnotation] = "same"
+		f.TCP.Annotations[controlplanev1.InsistAnnotation] = "same" // It counts before its conversion, or a take-back would start.
 		f.Revision = "same"
 	}
 	failed := func(f *scopetest.Fixture) { f.Facts.State.Failure.Rollout = "rollout" }

@@ -48,7 +48,7 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 	v.Timing = s.OperationTiming
 	v.Revision = s.Revision
 	v.Restoring = s.TCP.Annotations[controlplanev1.EtcdRestoreAnnotation] != ""
-	v.Insist = nodeops.Revision(s.TCP.Annotations[controlplanev1.InsistAnnotation])
+	v.Insist = s.insistedRevision(ctx)
 
 	if err := s.trackFailures(ctx, v); err != nil {
 		return err

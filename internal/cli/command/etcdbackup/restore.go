@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -204,7 +205,9 @@ func (r *restoration) declareEtcdLost(ctx context.Context) error {
 	}
 
 	before := r.etcd.ControlPlane.DeepCopy()
-	metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, r.etcd.ControlPlane.Name))
+	lost := consents.Entry{Kind: consents.EtcdLost, Subjects: []string{cmp.Or(record.Machine, r.etcd.ControlPlane.Name)}, Command: "etcd restore"}
+
+	consents.Add(r.etcd.ControlPlane, lost, time.Now())
 	metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, r.checksum)
 
 	switch {
@@ -229,7 +232,7 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 	}
 
 	record, err := r.etcd.bootstrapRecord(ctx)
-	newRecord := record.Machine != "" && record.Machine != r.etcd.ControlPlane.Annotations[controlplanev1.EtcdLostAnnotation]
+	newRecord := record.Machine != "" && !consents.Read(r.etcd.ControlPlane.Annotations).Covers(controlplane.EtcdLoss(record.Machine))
 
 	switch plan := r.etcd.ControlPlane.Status.Plan; {
 	case err != nil:

@@ -5,13 +5,13 @@ package remedy
 import (
 	"context"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 )
 
-// Erase lets the controller reset a former etcd member when it next responds.
+// Erase is Accept for the erasure of a former etcd member, by the name of its host or Machine.
 func (c *Cluster) Erase(ctx context.Context, name string) (string, error) {
 	members, err := former.Read(c.ControlPlane.Annotations)
 	if err != nil {
@@ -27,11 +27,14 @@ func (c *Cluster) Erase(ctx context.Context, name string) (string, error) {
 		return "", rejectf("Talos cannot wipe a container; to reuse %s, %s", member, member.Remedy(c.Cluster.Name))
 	}
 
-	all, err := c.hosts(ctx)
-	if err != nil {
-		return "", err
-	}
+	return c.Accept(ctx, former.Erasure(member.Machine).ID())
+}
 
+// erasedBy returns the disks that the erasure with an ID wipes.
+func (c *Cluster) erasedBy(ctx context.Context, id string) (consent.Set, error) {
+	members, _ := former.Read(c.ControlPlane.Annotations) // An invalid list offers no ID.
+	member := lists.First(members, func(m former.Member) bool { return former.Erasure(m.Machine).ID() == id })
+	all, err := c.hosts(ctx)
 	disruptions := consent.Set{}
 
 	if host := consent.FindHost(all, member.Host); host != nil {
@@ -41,10 +44,5 @@ func (c *Cluster) Erase(ctx context.Context, name string) (string, error) {
 		disruptions.Add(consent.Resets, member.String())
 	}
 
-	if err := c.Confirm(ctx, disruptions); err != nil {
-		return "", err
-	}
-
-	return "Ichor erases " + member.String() + " when it next responds, unless it has the last copy of a volume. Switch it on now, with the controllers running",
-		annotate(ctx, c.Client, c.ControlPlane, controlplanev1.EraseFormerMembersAnnotation, new(member.WithConsent(c.ControlPlane.Annotations)))
+	return disruptions, err
 }

@@ -9,10 +9,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/siderolabs/gen/xslices"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,12 +22,9 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -44,77 +39,18 @@ type Cluster struct {
 
 	// Confirm returns an error unless the user accepts the disruptions.
 	Confirm func(context.Context, consent.Set) error
+
+	// Ask returns an error unless the user accepts what a text says.
+	Ask func(ctx context.Context, stake string) error
+
+	// NoManagers is true if the API server runs without the controllers.
+	NoManagers bool
 }
 
 // RejectedError reports that a request does not fit the state of the Cluster.
 type RejectedError struct{ error }
 
 func rejectf(format string, args ...any) error { return &RejectedError{fmt.Errorf(format, args...)} }
-
-// AcceptDisks lets a pending change erase the listed volume UUIDs. With none, it accepts the host's current volumes.
-func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) (string, error) {
-	m, err := c.machine(ctx, host)
-	if err != nil {
-		return "", err
-	}
-
-	if err := c.checkVolumes(ctx, m, erase); err != nil {
-		return "", err
-	}
-
-	if len(erase) == 0 {
-		return "Requested that " + host + " keeps the volumes that it has now", annotate(ctx, c.Client, m, controlplanev1.AcceptDisksAnnotation, new(""))
-	}
-
-	return "Allowed the pending config change to erase " + prose.Names(erase) + " on " + host,
-		annotate(ctx, c.Client, m, controlplanev1.EraseVolumesAnnotation, new(strings.Join(erase, ",")))
-}
-
-// checkVolumes rejects a UUID that is neither a recorded volume of the Machine nor named in its plan, as a replacement
-// volume may be. Without UUIDs, it requires a recorded volume.
-func (c *Cluster) checkVolumes(ctx context.Context, m *clusterv1.Machine, uuids []string) error {
-	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
-	if len(uuids) == 0 && len(state.Volumes) == 0 {
-		return rejectf("no volume of Machine %s in Cluster %s is recorded, so none is lost", m.Name, c.Cluster.Name)
-	}
-
-	plan, err := disruption.ReadPlan(ctx, c.Client, c.Cluster)
-	if err != nil {
-		return err
-	}
-
-	known := xslices.Map(state.Volumes, func(volume volumes.Identity) string { return volume.UUID })
-
-	for _, row := range plan.Nodes {
-		// The plan's message suggests a command with --erase UUID,UUID, which ends at a space or a quote.
-		if _, offered, found := strings.Cut(row.Message, "--erase "); found && row.Machine == m.Name {
-			known = append(known, strings.Split(offered[:strings.IndexAny(offered+" ", " '")], ",")...)
-		}
-	}
-
-	for _, uuid := range uuids {
-		if !slices.Contains(known, uuid) {
-			return rejectf("no volume of Machine %s in Cluster %s has the UUID %q: copy it from the plan", m.Name, c.Cluster.Name, uuid)
-		}
-	}
-
-	return nil
-}
-
-// Insist keeps a config change that Ichor would take back. id must be the one that the plan currently shows.
-func (c *Cluster) Insist(ctx context.Context, id string) (string, error) {
-	plan, err := disruption.ReadSummary(ctx, c.Client, c.Cluster)
-	if err != nil {
-		return "", err
-	}
-
-	cluster := client.ObjectKeyFromObject(c.Cluster).String()
-	if id == "" || id != plan.InsistID {
-		return "", rejectf("no failed change of Cluster %s has the ID %q: check --namespace and --cluster, and copy the current ID from the plan", cluster, id)
-	}
-
-	return "Insisting on change " + id + " in Cluster " + cluster + " until the next edit", annotate(ctx, c.Client, c.ControlPlane, controlplanev1.InsistAnnotation, &id)
-}
 
 // Enable activates node operations.
 func (c *Cluster) Enable(ctx context.Context, _ string) (string, error) {

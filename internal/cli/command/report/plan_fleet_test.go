@@ -121,7 +121,7 @@ func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 // to date.
 func TestPlanShowsRowsOnlyForSeveralClusters(t *testing.T) {
 	failed := newMember("shop", "staging", controlplanev1.OperationFailedReason)
-	failed.plan.Message = "run " + prose.Command("insist", "1f")
+	failed.plan.Message = "run " + prose.Command("accept", "1f")
 	failed.plan.Warnings = []string{"no snapshot"}
 
 	g := NewWithT(t)
@@ -132,7 +132,7 @@ func TestPlanShowsRowsOnlyForSeveralClusters(t *testing.T) {
 shop        staging      Needs you   OperationFailed   2/3          v1.14.7   v1.36.1
 shop        production   Done        UpToDate          2/3          v1.14.7   v1.36.1
 
-shop/staging: run 'clusterctl ichor insist 1f --namespace shop --cluster staging'
+shop/staging: run 'clusterctl ichor accept 1f --namespace shop --cluster staging'
 shop/staging: Warning: no snapshot
 shop/production: the message
 

@@ -183,7 +183,7 @@ func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
 Do one of the following, and then run 'clusterctl-ichor up lab' again:
   - Correct or revert the edit. If you delete an object, add --prune
   - If you have fixed the cause elsewhere, run 'clusterctl-ichor retry worker --dir lab'
-  - As a last resort, to apply the change whatever it breaks, run 'clusterctl-ichor insist 1f --dir lab'`))
+  - As a last resort, to apply the change whatever it breaks, run 'clusterctl-ichor accept 1f --dir lab'`))
 		g.Expect(strings.Count(string(out.Contents()), "DiskPressure")).To(Equal(1))
 		g.Expect(string(out.Contents())).To(And(ContainSubstring("worker: Error: worker has DiskPressure\n"), Not(ContainSubstring("target"))))
 		g.Expect(newFrame(f.board.rows, now, now, now)).To(And(

@@ -81,9 +81,9 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 	switch id := f.run.latest.plan.InsistID; {
 	case id == "":
 	case f.forever: // The ID can change while the run goes on.
-		lines = append(lines, lastResort+"the insist command from "+prose.Command("plan"))
+		lines = append(lines, lastResort+"the accept command from "+prose.Command("plan"))
 	default:
-		lines = append(lines, lastResort+prose.Command("insist", id))
+		lines = append(lines, lastResort+prose.Command("accept", id))
 	}
 
 	return f.run.forFolder(strings.Join(lines, "\n  - "))

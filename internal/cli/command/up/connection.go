@@ -32,7 +32,12 @@ type Connection struct {
 
 	// Writes is true for a command whose changes the webhooks must admit, and Cancels if it cancels a request.
 	Writes, Cancels bool
+
+	startedServer bool
 }
+
+// StartedServer reports whether Run has started the API server itself, which it does without the controllers.
+func (c *Connection) StartedServer() bool { return c.startedServer }
 
 // Run calls run with the path of the management cluster's kubeconfig. It starts the API server, or uses that of the
 // process that has locked the state. To write or to use the managers, that process must be the up command.
@@ -53,6 +58,8 @@ func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error)
 	switch err := state.Lock(c.Command); {
 	case err == nil:
 		defer state.Unlock()
+
+		c.startedServer = true
 
 		return c.runWithoutManagers(ctx, state, cluster, func() error { return run(kubeconfig) })
 	case !errors.As(err, &inUse) || ((c.NeedsManagers || c.Writes) && inUse.Command != Command):

@@ -391,10 +391,10 @@ func TestResumedRunShowsWhatIsPending(t *testing.T) {
 // binary's name and --dir, so that it works when pasted.
 func TestCommandsInThePreviewWorkOnTheFolder(t *testing.T) {
 	pending := []analysis.MachineDiff{{
-		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: "Impossible", Notes: []string{"run 'clusterctl ichor accept-disks worker'"},
+		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: "Impossible", Notes: []string{"run 'clusterctl ichor accept id'"},
 	}}
 
-	NewWithT(t).Expect(new(preview).text("lab", healthy(), pending)).To(ContainSubstring("Note: run 'clusterctl-ichor accept-disks worker --dir lab'"))
+	NewWithT(t).Expect(new(preview).text("lab", healthy(), pending)).To(ContainSubstring("Note: run 'clusterctl-ichor accept id --dir lab'"))
 }
 
 func TestResumedRunAnnouncesItsOutage(t *testing.T) {

@@ -6,8 +6,10 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/retry"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -18,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -61,8 +64,8 @@ func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
 // overwrites holds, by Machine, the disks whose data a question has announced to overwrite.
 type overwrites map[string][]string
 
-// askWithDisks is like ask, but also names the disks that new volumes in objects would get. After consent, it lists the
-// disks with data in an annotation on each Machine, which lets the controller overwrite them.
+// askWithDisks is like ask, but also names the disks that new volumes in objects would get. After consent, it adds the
+// disks with data to the record of each Machine, which lets the controller overwrite them.
 func (r *run) askWithDisks(ctx context.Context, heading string, disruptions consent.Set, objects *manifest.Set) error {
 	lost, failing := r.addVolumeDisks(ctx, disruptions, objects)
 
@@ -80,15 +83,24 @@ func (r *run) askWithDisks(ctx context.Context, heading string, disruptions cons
 			continue
 		}
 
-		annotated := m.DeepCopy()
-		metav1.SetMetaDataAnnotation(&annotated.ObjectMeta, controlplanev1.OverwriteDisksAnnotation, strings.Join(lost[m.Name], ","))
-
-		if err := r.client.Patch(ctx, annotated, client.MergeFrom(m)); err != nil {
-			return fmt.Errorf("annotate Machine %s: %w", m.Name, err)
+		if err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { return r.allowOverwriting(ctx, m, lost[m.Name]) }); err != nil {
+			return fmt.Errorf("record the consent on Machine %s: %w", m.Name, err)
 		}
 	}
 
 	return nil
+}
+
+func (r *run) allowOverwriting(ctx context.Context, m *clusterv1.Machine, disks []string) error {
+	current := &clusterv1.Machine{}
+	if err := r.client.Get(ctx, client.ObjectKeyFromObject(m), current); err != nil {
+		return err
+	}
+
+	changed := current.DeepCopy()
+	consents.Add(changed, consents.Entry{Kind: consents.OverwriteDisks, Subjects: disks, Command: Command}, time.Now())
+
+	return r.client.Patch(ctx, changed, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{}))
 }
 
 // checkFailingVolumes rejects --yes if a volume has no disk. A user at a terminal may accept that, and attach one.

@@ -81,7 +81,7 @@ func TestLostQuorumIsTheFirstAndTheLastThingPrinted(t *testing.T) {
 	g.Expect(first).To(And(ContainSubstring("lost its quorum"), ContainSubstring("cp2, cp3"), ContainSubstring("etcd snapshot")))
 	g.Expect(strings.Count(out.String(), "lost its quorum")).To(Equal(1))
 	g.Expect(err).To(MatchError(MatchRegexp(`Begin with 'clusterctl.ichor etcd snapshot [^\n]*'$`)))
-	g.Expect(out.String() + err.Error()).NotTo(MatchRegexp("kubelet|retry|insist|revert"))
+	g.Expect(out.String() + err.Error()).NotTo(MatchRegexp("kubelet|retry|accept|revert"))
 }
 
 func TestHalfOfTheHostsUnreachableIsALostQuorum(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 const hostLabel = "node.cluster.x-k8s.io/esxi-host"
@@ -130,7 +131,7 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 }
 
 // A vSphere node runs the guest agent, which the new schematic lacks. An upgrade that does not start names the
-// annotation that allows the loss.
+// consent that allows the loss.
 func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllowed(t *testing.T) {
 	const agent = "vmtoolsd-guest-agent"
 
@@ -138,6 +139,9 @@ func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllo
 		return func(s *assess.Subject) {
 			s.Annotations = map[string]string{controlplanev1.DropExtensionAnnotation: name}
 		}
+	}
+	accept := func(s *assess.Subject) {
+		s.Annotations = consenttest.Accepting(assess.Assess(*s).Problem.Message, s.Input.Machine.Name)
 	}
 	useSchematicID := func(id string) func(*assess.Subject) {
 		return func(s *assess.Subject) {
@@ -158,6 +162,11 @@ func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllo
 		"own image without any": {change: pin, starts: false},
 		"another one allowed":   {change: allowDropping("tailscale"), starts: false},
 		"allowed":               {change: allowDropping(agent), starts: true},
+		"accepted":              {change: accept, starts: true},
+		"accepted for another image": {change: func(s *assess.Subject) {
+			accept(s)
+			pin(s)
+		}, starts: false},
 		"listed": {change: func(s *assess.Subject) {
 			s.Input.ClusterConfig.Spec.Talos.Schematic.Extensions[0] = "siderolabs/" + agent
 		}, starts: true},
@@ -175,7 +184,7 @@ func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllo
 			raiseTalos(s)
 			test.change(s)
 
-			if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "drop-extension="+agent) == test.starts {
+			if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "accept drop-extension-") == test.starts {
 				t.Errorf("%s: got work %q and problem %q", name, got.Work.Summary, got.Problem.Message)
 			}
 		})

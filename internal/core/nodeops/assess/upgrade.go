@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
@@ -197,13 +198,14 @@ func (a *assessor) checkProviderExtension(settings machineconfig.Talos, schemati
 	isNeeded := func(extension string) bool { return strings.HasSuffix(extension, needed) }
 	drops := schematicID == machineconfig.VanillaSchematic || (contentKnown && !slices.ContainsFunc(settings.Schematic.Extensions, isNeeded))
 
-	if !mustKeep || !drops {
+	question := consents.Question{Kind: consents.DropExtension, Machine: a.Input.Machine.Name, Subjects: []string{needed}, Facts: []string{schematicID}}
+
+	if !mustKeep || !drops || consents.Read(a.Annotations).Covers(question) {
 		return nil
 	}
 
 	return fmt.Errorf("the new image lacks the extension through which the infrastructure provider learns the node's addresses; "+
-		"add siderolabs/%s to the schematic in spec.talos of the TalosClusterConfig, or annotate the Machine with %s=%s",
-		needed, controlplanev1.DropExtensionAnnotation, needed)
+		"add siderolabs/%s to the schematic in spec.talos of the TalosClusterConfig, or to upgrade without it, run %s", needed, question.Command())
 }
 
 // installerReference extracts the schematic, if there is one, and the Talos version from an installer image.

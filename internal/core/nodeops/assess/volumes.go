@@ -7,6 +7,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -16,7 +17,7 @@ import (
 func (a *assessor) facts() configchange.Node {
 	facts := a.Node.Facts()
 	facts.Disks = a.Disks
-	facts.GivenUp = a.Node.Volumes.GivenUp(a.Annotations[controlplanev1.EraseVolumesAnnotation])
+	facts.GivenUp = a.Node.Volumes.GivenUp(consents.Read(a.Annotations))
 
 	return facts
 }
@@ -57,7 +58,7 @@ func (a *assessor) placeVolumes() {
 
 	placements := a.placements(a.Config)
 
-	if reason, message := volumes.ConsentFor(placements).Missing(a.Annotations[controlplanev1.OverwriteDisksAnnotation]); reason != "" {
+	if reason, message := volumes.ConsentFor(placements).Missing(a.Input.Machine.Name, consents.Read(a.Annotations)); reason != "" {
 		a.Work = nodeops.Work{}
 		a.Problem = nodeops.Blocked(reason, "no config change is applied, because %s", message)
 

@@ -11,10 +11,12 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 const (
@@ -120,8 +122,8 @@ func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
 	}
 }
 
-// A new volume selects the disk with ID S1, which holds data. The change starts only if the overwrite annotation lists
-// that ID. Each case maps the annotation's value to whether the work starts.
+// A new volume selects the disk with ID S1, which holds data. The change starts only with a consent for that disk, such
+// as the retired annotation that lists its ID. Each case maps the annotation's value to whether the work starts.
 func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 	g := NewWithT(t)
 	s := upToDate(bundle)
@@ -139,7 +141,9 @@ func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 		})
 	}
 
-	s.Annotations = map[string]string{controlplanev1.OverwriteDisksAnnotation: "S1"}
+	s.Annotations = nil
+	s.Annotations = consenttest.Accepting(assess.Assess(*s).Problem.Message, s.Input.Machine.Name)
+	g.Expect(assess.Assess(*s).Work.Pending()).To(BeTrue())
 	g.Expect(assess.ForecastOf(*s).Remarks).To(ContainElement(HavePrefix("u-longhorn OVERWRITES the data on /dev/nvme0n1, 500 GB")))
 }
 
@@ -156,7 +160,10 @@ func TestWholeDiskVolumeWithSeveralMatchesNeedsConsentForTheFirst(t *testing.T) 
 		return []volumes.Disk{{Path: "/dev/sdb", ID: "S1", Spec: spec, UnknownTable: true}, {Path: "/dev/sdc", ID: "S2", Spec: spec}}
 	}
 
-	g.Expect(assess.Assess(*s).Problem.Message).To(And(ContainSubstring("Talos before 1.12.5 takes, and OVERWRITES"), HaveSuffix(`="S1"`)))
+	g.Expect(assess.Assess(*s).Problem.Message).To(ContainSubstring("Talos before 1.12.5 takes, and OVERWRITES"))
+
+	s.Annotations = consenttest.Recording(consents.Entry{Kind: consents.OverwriteDisks, Subjects: []string{"S1"}})
+	g.Expect(assess.Assess(*s).Work.Pending()).To(BeTrue())
 }
 
 // The disk of a volume has vanished. The printed remedy is a requested reboot, so nothing may hold that up.

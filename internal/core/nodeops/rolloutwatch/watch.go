@@ -212,8 +212,8 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	}
 }
 
-// indexFailure notes the rollouts that the Machine's stored failure blames, unless the user has overruled that with the
-// insist command or has edited the change. It also notes when a revert failed on a cluster that was healthy before.
+// indexFailure notes the rollouts that the Machine's stored failure blames, unless the user has insisted on the change or
+// has edited it. It also notes when a revert failed on a cluster that was healthy before.
 func (w *watcher) indexFailure(m *nodeops.Machine) {
 	failure := &m.State.Failure
 	trial := &m.State.History.Trial

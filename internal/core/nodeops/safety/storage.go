@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // checkStorage blocks a reboot that would endanger a volume, or disrupt too many storage nodes.
@@ -31,8 +32,9 @@ func (d Disruption) checkStorage() nodeops.Blocker {
 
 	// A reboot may take a volume's last replica offline for a while, but an erasure loses it, so it has its own check.
 	if len(d.Work.Erases) > 0 {
-		if verdict := d.Storage.Confirming(d.Longhorn).Erase(d.Request); !verdict.OK() {
-			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
+		erase := d.Storage.Confirming(d.Longhorn).Erase
+		if verdict := erase(d.Request); !verdict.OK() {
+			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", prose.JoinNonEmpty(". ", verdict.Message(), storage.OfferLoss(d.Machine, erase, d.Request)))
 		}
 	}
 
@@ -48,7 +50,7 @@ func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
 	case verdict.OK(), verdict.MayStart() && !d.Request.Drained:
 		return nodeops.Blocker{}
 	case verdict.NeedsUser():
-		return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
+		return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", d.explain(verdict, d.Storage.Reboot))
 	default:
 		return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
 	}
@@ -67,11 +69,16 @@ func (d Disruption) checkStorageServes() nodeops.Blocker {
 		excused := unreadable && d.restoresAPI()
 
 		if !verdict.OK() && !excused {
-			return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+			return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", d.explain(verdict, system.Repair))
 		}
 	}
 
 	return nodeops.Blocker{}
+}
+
+// explain returns the message of a check's verdict on a reboot, with the consent that it waits for, if any.
+func (d Disruption) explain(verdict storage.Verdict, check storage.Check) string {
+	return prose.JoinNonEmpty(". ", verdict.Message(), storage.OfferDowntime(d.Machine, verdict, check, d.Request))
 }
 
 // Evicts reports whether replicas are moved off the node before the reboot.

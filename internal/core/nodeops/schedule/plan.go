@@ -53,7 +53,7 @@ type Summary struct {
 	// WatchedUntil is until when a failure takes the last config change back. It stays once that time has passed.
 	WatchedUntil time.Time `json:"watchedUntil,omitzero"`
 
-	// InsistID is the argument of the insist command, if a change is taken back.
+	// InsistID is the ID to accept in order to keep a change that is taken back.
 	InsistID string `json:"insistID,omitempty"`
 
 	// EndpointDown is why the control-plane endpoint does not serve.

@@ -44,8 +44,8 @@ func (p Plan) WithHealth(c *Input) Plan {
 			p.Message += ". If you have fixed the cause elsewhere, run " + retry
 		}
 
-		p.InsistID = string(c.Revision)
-		p.Message += ". To insist on the change, run " + prose.Command("insist", p.InsistID)
+		p.InsistID = c.Revision.Insistence().ID()
+		p.Message += ". To insist on the change, run " + c.Revision.Insistence().Command()
 	}
 
 	if p.Reason == controlplanev1.PlanUpToDateReason {

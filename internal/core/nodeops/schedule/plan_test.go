@@ -187,7 +187,7 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	m.State.Failure = nodeops.Failure{Message: "the cause", Retest: nodeops.Retest{Passed: true}}
 	input.Verdict.FailedRollouts = map[string]bool{"rollout": true}
 
-	g.Expect(plan()).To(And(HaveField("Aftermath", "The previous config is back, but "+pending), HaveField("InsistID", string(input.Revision))))
+	g.Expect(plan()).To(And(HaveField("Aftermath", "The previous config is back, but "+pending), HaveField("InsistID", input.Revision.Insistence().ID())))
 	g.Expect(plan().Nodes).To(ConsistOf(And(HaveField("Failure", "the cause"), HaveField("Recovery", ""))))
 
 	m.State.Failure.Message = strings.Repeat("a long cause ", 200)

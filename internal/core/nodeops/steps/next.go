@@ -97,7 +97,7 @@ func decide(o *Operation) Decision {
 	}
 
 	switch {
-	case o.State.AcceptDisks && o.Node.BootID != "":
+	case len(o.State.GivenUp) > 0 && o.Node.BootID != "":
 		return storeOnly(acceptDisks(o))
 	case hasMovedVolume(o):
 		return storeOnly(withMovedVolumes(o))

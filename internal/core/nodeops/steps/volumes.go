@@ -26,12 +26,12 @@ func withKnownVolumes(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// acceptDisks accepts the node's current volumes in the place of the recorded ones, as the user has requested. It
-// clears the request, so that it cannot also excuse a later loss of a volume.
+// acceptDisks accepts the replacements of the recorded volumes that the user has given up. It clears the consents, so
+// that they cannot also excuse a later loss of a volume.
 func acceptDisks(o *Operation) nodeops.State {
 	s := o.State
-	s.Volumes = s.Volumes.Accepting(o.Node.Volumes)
-	s.AcceptDisks = false
+	s.Volumes = s.Volumes.Accepting(s.Volumes.Accepted(o.Node.Volumes, o.Disruption.Machine, s.GivenUp))
+	s.GivenUp = nil
 
 	return s
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
 
@@ -190,7 +191,7 @@ func TestNodeIsDeletedOrErasedOnlyOnceItsOSDsAreEmptyOrGivenUpAndTheMonitorsKeep
 		"called safe too early":      {recording: "moving", node: "node-3", want: blocked, reason: storage.ReasonCephRecovering, message: "waiting until the data of osd.3 has moved"},
 		"just marked out":            {recording: "moving", node: "node-3", given: given{justAfter(recordedOSDInSince)}, want: unknown, message: "just changed"},
 		"emptied":                    {recording: "emptied", node: "node-3", want: allowed},
-		"no spare host":              {recording: "no-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft, message: "adding osd.2 to the Machine annotation"},
+		"no spare host":              {recording: "no-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft, message: "data of osd.2, so add a node with OSDs, or give up"},
 		"dead, and no spare host":    {recording: "dead-without-spare", node: "node-2", want: blocked, reason: storage.ReasonNoNodeLeft},
 		"given up":                   {recording: "dead-without-spare", node: "node-2", given: given{lossAccepted("osd.2")}, want: allowed},
 		"out, and then given up":     {recording: "no-spare", node: "node-2", given: given{lossAccepted("osd.2")}, want: allowed},
@@ -205,6 +206,17 @@ func TestNodeIsDeletedOrErasedOnlyOnceItsOSDsAreEmptyOrGivenUpAndTheMonitorsKeep
 	cases{
 		"given up, but still needed": {recording: "osd-down", node: "node-0", given: given{lossAccepted("osd.0")}, want: blocked, message: "osd.3 is down"},
 	}.run(t, storage.System.Delete)
+}
+
+func TestStrandedOSDIsGivenUpByTheOfferedConsent(t *testing.T) {
+	f := replay(t, "no-spare")
+	f.request.Node = "node-2"
+	systems := storage.Systems{ceph.New(f, f.now)}
+
+	offer := storage.OfferLoss("m", systems.Delete, f.request)
+	if verdict := systems.Delete(f.request.WithAnnotations(consenttest.Accepting(offer, "m"))); !verdict.OK() {
+		t.Errorf("after accepting %q: %s", offer, verdict.Message())
+	}
 }
 
 // If the machine no longer exists (Gone), waiting cannot save its data. Its deletion is allowed even though Ceph still

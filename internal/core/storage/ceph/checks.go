@@ -11,7 +11,6 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -25,10 +24,13 @@ type check func() *obstacle
 type obstacle struct {
 	reason storage.Reason
 	detail string
+
+	// stranded are the OSDs whose data no other node can take.
+	stranded []string
 }
 
 func blocked(reason storage.Reason, format string, arguments ...any) *obstacle {
-	return &obstacle{reason, fmt.Sprintf(format, arguments...)}
+	return &obstacle{reason: reason, detail: fmt.Sprintf(format, arguments...)}
 }
 
 func unknown(format string, arguments ...any) *obstacle {
@@ -55,7 +57,10 @@ func (q *query) verdict(checks []check) storage.Verdict {
 		case o.reason == storage.ReasonCephUnknown:
 			return storage.NodeVerdict(node, storage.ResultUnknown, o.reason, fmt.Sprintf("The state of Ceph in namespace %s is unknown: %s", q.namespace, o.detail))
 		default:
-			return storage.NodeVerdict(node, storage.ResultBlocked, o.reason, fmt.Sprintf("Ceph in namespace %s blocks node %s: %s", q.namespace, node, o.detail))
+			verdict := storage.NodeVerdict(node, storage.ResultBlocked, o.reason, fmt.Sprintf("Ceph in namespace %s blocks node %s: %s", q.namespace, node, o.detail))
+			verdict.StrandedOSDs = o.stranded
+
+			return verdict
 		}
 	}
 
@@ -263,9 +268,10 @@ func (q *query) notEmpty(osds []string) *obstacle {
 	unplaced := len(q.status.groupsAre("remapped", "undersized")) > 0
 
 	if unplaced && !moving {
-		return blocked(storage.ReasonNoNodeLeft,
-			"no other node can take the data of %s, so add a node with OSDs, or give up those copies by adding %s to the Machine annotation %s",
-			prose.Names(osds), strings.Join(osds, ","), bootstrapv1.AcceptDataLossAnnotation)
+		problem := blocked(storage.ReasonNoNodeLeft, "no other node can take the data of %s, so add a node with OSDs, or give up those copies", prose.Names(osds))
+		problem.stranded = osds
+
+		return problem
 	}
 
 	return blocked(storage.ReasonCephRecovering, "waiting until the data of %s has moved and all placement groups are active+clean", prose.Names(osds))

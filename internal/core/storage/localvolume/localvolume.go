@@ -14,7 +14,6 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -130,18 +129,15 @@ func (v volume) risk() string {
 }
 
 func (v volume) remedy() string {
-	const (
-		annotation = "the Machine annotation " + bootstrapv1.AcceptDataLossAnnotation
-		disposable = "spec.nodeOperations.storageChecks.disposableStorageClasses"
-	)
+	const disposable = "spec.nodeOperations.storageChecks.disposableStorageClasses"
 
 	switch {
 	case v.affinity == nil && v.driver != "":
-		return fmt.Sprintf("Empty the node with the storage system's own tools, then add %s to %s. If that driver stores nothing on nodes, add its StorageClasses to %s",
-			v.driver, annotation, disposable)
+		return fmt.Sprintf("Empty the node with the storage system's own tools, then accept the loss. If driver %s stores nothing on nodes, add its StorageClasses to %s",
+			v.driver, disposable)
 	case v.retained:
 		return "Save the data of a retained volume, and delete the PersistentVolume"
 	default:
-		return "Cordon the node, move the data and delete the claim. To accept the loss, add the volume's name to " + annotation + ", or its StorageClass to " + disposable
+		return "Cordon the node, move the data and delete the claim. Or accept the loss, or add its StorageClass to " + disposable
 	}
 }

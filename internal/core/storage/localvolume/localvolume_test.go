@@ -134,9 +134,9 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotAnAllowedReboot(t *test
 // if that volume is released but retained, or is replicated by LINSTOR.
 func TestBlockedErasureNamesTheRemedyForItsKindOfVolume(t *testing.T) {
 	for want, change := range map[string]func(*fixture){
-		"move the data and delete the claim":         func(*fixture) {},
-		"delete the PersistentVolume":                (*fixture).released,
-		"then add linstor to the Machine annotation": (*fixture).replicated,
+		"move the data and delete the claim":      func(*fixture) {},
+		"delete the PersistentVolume":             (*fixture).released,
+		"then accept the loss. If driver linstor": (*fixture).replicated,
 	} {
 		t.Run(want, func(t *testing.T) {
 			f := newFixture()

@@ -12,6 +12,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/localvolume"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
@@ -42,14 +43,15 @@ func TestWayOutOfAHoldNamesEveryClaimAndACommandThatEndsIt(t *testing.T) {
 
 	local := localvolume.New(&f.Source, controlplanev1.StorageChecks{})
 	loss := "To end the wait and give up this node's data of default/0, default/1, default/2, default/3, default/4, default/5"
+	question := consents.Question{Kind: consents.DataLoss, Machine: "m", Subjects: strings.Fields("pv-0 pv-1 pv-2 pv-3 pv-4 pv-5")}
 
 	for name, test := range map[string]struct {
 		systems storage.Systems
 		want    string
 	}{
-		"consent ends it, and keeps earlier consent": {
+		"consent ends it": {
 			systems: storage.Systems{local},
-			want:    loss + ", " + annotate + "--overwrite bootstrap.ichor.maesh.dev/accept-data-loss=pv-0,pv-1,pv-2,pv-3,pv-4,pv-5,pv-db",
+			want:    loss + " [pv-0 pv-1 pv-2 pv-3 pv-4 pv-5], run 'clusterctl ichor accept " + question.ID() + " --namespace team'",
 		},
 		"consent does not end it": {systems: storage.Systems{local, stubborn{}}, want: loss + " without a further check, " + removeHooks},
 		"no volume is the cause":  {systems: storage.Systems{stubborn{}}, want: "To end the wait and give up any data on this node unchecked, " + removeHooks},
@@ -75,4 +77,7 @@ func TestBriefHoldHasAllOfTheWayOutOrNone(t *testing.T) {
 	g.Expect(storage.BriefHold(machine, "short"+wayOut)).To(Equal("short" + wayOut))
 	g.Expect(storage.BriefHold(machine, cause+wayOut)).To(Equal(cause + ". For the rest, run in the management cluster: kubectl describe -n team machines.cluster.x-k8s.io m"))
 	g.Expect(len(storage.BriefHold(machine, cause+cause+wayOut))).To(BeNumerically("<", 1024))
+
+	offer := storage.WayOut(machine, localvolume.New(&newFixture().Source, controlplanev1.StorageChecks{}), newFixture().request)
+	g.Expect(storage.BriefHold(machine, cause+cause+". "+offer)).To(And(HaveSuffix("x... "+offer), ContainSubstring("ichor accept"), HaveLen(900)))
 }

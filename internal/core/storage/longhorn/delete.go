@@ -109,7 +109,7 @@ func (r *removal) acceptLoss(name string, result storage.VolumeVerdict) storage.
 	case slices.Contains(r.request.AcceptedLosses, name):
 		return storage.LossAccepted()
 	case !r.host.reachable() && r.operation == "delete":
-		result.Detail += ", or accept the loss by adding " + name + " to the Machine annotation " + bootstrapv1.AcceptDataLossAnnotation
+		result.Detail += ", or accept the loss"
 	}
 
 	return result

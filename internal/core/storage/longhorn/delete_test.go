@@ -113,7 +113,7 @@ func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 
 		"down, one other copy":       {given{nodeDown("a"), volumeOn("a b c"), replicaFailedOn("c")}, allowed()},
 		"down, only its engine":      {given{nodeDown("a"), volumeOn("b"), attachedTo("a"), expanding}, allowed()},
-		"down, last copy":            {given{nodeDown("a"), volumeOn("a")}, noOtherCopy.reporting("bring the node back, or accept the loss by adding data")},
+		"down, last copy":            {given{nodeDown("a"), volumeOn("a")}, noOtherCopy.reporting("bring the node back, or accept the loss")},
 		"down, other Node deleted":   {given{nodeDown("a"), volumeOn("a b"), nodeDeleted("b")}, noOtherCopy.reporting("bring the node back")},
 		"down, other copy unusable":  {given{nodeDown("a"), volumeOn("a b"), cordoned("b")}, blocked(storage.ReasonReplicaNodeUnschedulable).notEvictable().reporting("uncordon node b")},
 		"down, sharded":              {given{nodeDown("a"), sharded("a b c", parity(1)), shardFailed("a")}, allowed()},

@@ -250,7 +250,7 @@ func (q *sequence) pool() []*server {
 
 // empty takes a server out of the pool, if a message advises that.
 func (q *sequence) empty(s *server, message string) {
-	if strings.Contains(message, "then add "+hiddenDriver) && len(q.pool()) > 1 {
+	if strings.Contains(message, "then accept the loss. If driver "+hiddenDriver) && len(q.pool()) > 1 {
 		q.machines[s].accepted = append(q.machines[s].accepted, hiddenDriver)
 		s.moveHiddenReplicas(pick(q.random, q.pool()))
 		q.counts["emptied node"]++

@@ -5,7 +5,6 @@ package longhorn
 import (
 	"slices"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -86,8 +85,7 @@ func (g guard) erase(v *volumeState, request *storage.Request) storage.VolumeVer
 		return result
 	}
 
-	return needUser(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, "+
-		"or accept the loss by adding %s to the Machine annotation %s", v.Name, bootstrapv1.AcceptDataLossAnnotation)
+	return needUser(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, or accept the loss")
 }
 
 // volumesAtRisk returns the volumes that use the node, and those whose last replica may be on a disk moved there.

@@ -115,7 +115,7 @@ func TestHostResetNeedsOneCopyOfEachVolumeOnAnotherNode(t *testing.T) {
 		"never attached":       {given{volumeOn("a"), replicaEmptyOn("a")}, allowed()},
 		"loss accepted":        {given{volumeOn("a"), acceptLoss("data")}, allowed().reporting("was accepted")},
 		"sharded":              {given{sharded("a b c", parity(1)), nodeDown("b")}, blocked(storage.ReasonShardGroupNotTolerant).reporting("would lose 2 shards")},
-		"may have moved here":  {given{swapped}, blocked(storage.ReasonDiskChanged).reporting("accept-data-loss")},
+		"may have moved here":  {given{swapped}, blocked(storage.ReasonDiskChanged).reporting("accept the loss")},
 		"is not on this node":  {given{volumeOn("b"), diskWiped("b")}, allowed()},
 		"is on a known disk":   {given{volumeOn("b"), replicaFailedOn("b"), diskWiped("a")}, allowed()},
 		"moved, loss accepted": {given{swapped, acceptLoss("data")}, allowed().reporting("was accepted")},

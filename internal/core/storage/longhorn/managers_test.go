@@ -94,7 +94,7 @@ func TestDeletionNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testin
 		"WaitHealthy":                    {given{attachedToA, waitHealthy, allManagersDown}, heldAsOutdated.reporting("not running on node a")},
 		"detached":                       {given{volumeOn("a b"), allManagersDown}, heldAsOutdated.reporting("must move to another node, so check why")},
 		"detached, owner's manager down": {given{volumeOn("a"), ownedBy("c"), managerDown("c")}, heldAsOutdated.reporting("only by the manager of its owner node")},
-		"unreachable":                    {given{attachedToA, nodeDown("a"), allManagersDown}, heldAsOutdated.reporting("accept-data-loss")},
+		"unreachable":                    {given{attachedToA, nodeDown("a"), allManagersDown}, heldAsOutdated.reporting("accept the loss")},
 		"unreachable, taken over":        {given{attachedToA, nodeDown("a"), ownedBy("b")}, allowed()},
 		"loss accepted":                  {given{attachedToA, nodeDown("a"), allManagersDown, acceptLoss("data")}, allowed().reporting("was accepted")},
 	})

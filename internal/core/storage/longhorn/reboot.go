@@ -174,8 +174,7 @@ func (b reboot) onlyReplica(v *volumeState) storage.VolumeVerdict {
 		return needUser(storage.ReasonStrictLocal,
 			"is strict-local, so set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement, or %s", b.state.commands.localityAdvice(v))
 	case !slices.Contains(b.request.Acknowledged, v.Name):
-		return needUser(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
-			v.Name, bootstrapv1.AcknowledgeStrictLocalAnnotation)
+		return needUser(storage.ReasonStrictLocal, "is strict-local, so accept its downtime")
 	}
 
 	return b.offline(v, storage.ReasonStrictLocal)

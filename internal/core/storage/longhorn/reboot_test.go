@@ -5,10 +5,13 @@ package longhorn_test
 import (
 	"testing"
 
+	. "github.com/onsi/gomega"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 func allowStopped(c *cluster) {
@@ -192,7 +195,7 @@ func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 		"strict-local":                          {given{volumeOn("a"), strictLocal}, local.reporting("spec.reboot.strictLocal")},
 		"strict-local, AllowStopped":            {given{volumeOn("a"), strictLocal, allowStopped}, local.reporting("spec.reboot.strictLocal")},
 		"strict-local, only acknowledged":       {given{volumeOn("a"), strictLocal, acknowledge("data")}, local.reporting("spec.reboot.strictLocal")},
-		"strict-local, another is acknowledged": {given{volumeOn("a"), strictLocal, allowStrictLocal, acknowledge("other")}, local.reporting("adding data to")},
+		"strict-local, another is acknowledged": {given{volumeOn("a"), strictLocal, allowStrictLocal, acknowledge("other")}, local.reporting("accept its downtime")},
 		"strict-local, acknowledged":            {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged}, allowed().reporting(offline)},
 		"strict-local, attached after drain":    {given{volumeOn("a"), strictLocal, attachedTo("a"), acknowledged, afterTheDrain}, local.reporting("stop the workload")},
 
@@ -292,4 +295,17 @@ func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testi
 			check.EqualIn(t, name, test.skips, c.state().SkipsInstanceManagers(c.request))
 		})
 	}
+}
+
+func TestDowntimeOfAStrictLocalVolumeIsOfferedOnlyIfThePolicyAllowsIt(t *testing.T) {
+	g := NewWithT(t)
+	c := given{volumeOn("a"), strictLocal}.build()
+	state := c.state()
+
+	g.Expect(storage.OfferDowntime("m", state.Reboot(c.request), state.Reboot, c.request)).To(BeEmpty())
+
+	allowStrictLocal(c)
+
+	offer := storage.OfferDowntime("m", state.Reboot(c.request), state.Reboot, c.request)
+	g.Expect(state.Reboot(c.request.WithAnnotations(consenttest.Accepting(offer, "m"))).OK()).To(BeTrue(), offer)
 }

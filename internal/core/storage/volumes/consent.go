@@ -10,13 +10,13 @@ import (
 	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// NeedsConsent reports whether the placement destroys data or is unsafe, so that the user must name its disk first.
+// NeedsConsent reports whether the placement destroys data or is unsafe, so that the user must accept it first.
 func (p Placement) NeedsConsent() bool { return p.Overwrites || p.risk != "" }
 
 // Consent holds the placements that need the user's consent.
@@ -27,34 +27,22 @@ func ConsentFor(placements []Placement) Consent {
 	return xslices.Filter(placements, Placement.NeedsConsent)
 }
 
-// Missing returns a reason and a message that ask for consent, or "" if overwrite-disks names every disk.
-func (c Consent) Missing(annotation string) (reason, message string) {
+// Missing returns a reason and a message that ask for consent, or "" if none is needed or the Machine's record has it.
+func (c Consent) Missing(machine string, record consents.Record) (reason, message string) {
 	descriptions := xslices.Map(c, Placement.String)
+	disks := xslices.Map(c, func(p Placement) string { return p.Disk.ID })
+	question := consents.Question{Kind: consents.OverwriteDisks, Machine: machine, Subjects: disks, Facts: descriptions}
 
-	var disks []string
-
-	for _, p := range c {
-		if !slices.Contains(disks, p.Disk.ID) {
-			disks = append(disks, p.Disk.ID)
-		}
-	}
-
-	if sets.New(splitList(annotation)...).HasAll(disks...) {
+	if len(c) == 0 || record.Covers(question) {
 		return "", ""
 	}
 
-	annotate := fmt.Sprintf("annotate the Machine with %s=%q", controlplanev1.OverwriteDisksAnnotation, strings.Join(disks, ","))
-
 	if slices.ContainsFunc(c, func(p Placement) bool { return p.Overwrites }) {
-		return controlplanev1.DiskHoldsDataReason, prose.InOrder(descriptions) + ". Select another disk, or to accept the loss of the data, " + annotate
+		return controlplanev1.DiskHoldsDataReason, prose.InOrder(descriptions) + ". Select another disk, or to accept the loss of the data, run " + question.Command()
 	}
 
 	return controlplanev1.PlacementUnsafeReason, prose.InOrder(descriptions) +
-		". Give each volume a whole disk, with no maxSize and a selector that matches no spare disk, or to accept that, " + annotate
-}
-
-func splitList(annotation string) []string {
-	return xslices.Map(strings.Split(annotation, ","), strings.TrimSpace)
+		". Give each volume a whole disk, with no maxSize and a selector that matches no spare disk, or to accept that, run " + question.Command()
 }
 
 // withRisks marks the new partitions that are unsafe once all volumes are placed.

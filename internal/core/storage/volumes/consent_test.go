@@ -9,7 +9,9 @@ import (
 	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 func disk(path, transport, format string, partitions ...volumes.Partition) volumes.Disk {
@@ -52,9 +54,9 @@ func TestPlacementsThatNeedConsent(t *testing.T) {
 		},
 		"a spare disk":                  {documents: volume("data", "100%"), disks: []volumes.Disk{a, b}, reason: unsafe, message: "creates an empty one on /dev/sdb"},
 		"a workload's block volume":     {documents: volume("data", "100%"), disks: []volumes.Disk{disk("/dev/sda", "iscsi", "")}, reason: holdsData, message: "a workload's volume"},
-		"a Ceph image in an array":      {documents: array, disks: []volumes.Disk{a, disk("/dev/rbd0", "", "")}, reason: holdsData, message: `="/dev/rbd0"`},
-		"a file system in an array":     {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "xfs")}, reason: holdsData, message: `="/dev/sdb"`},
-		"a physical volume in an array": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "lvm2-pv")}, reason: holdsData, message: `="/dev/sdb"`},
+		"a Ceph image in an array":      {documents: array, disks: []volumes.Disk{a, disk("/dev/rbd0", "", "")}, reason: holdsData, message: "the data on /dev/rbd0. Select"},
+		"a file system in an array":     {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "xfs")}, reason: holdsData, message: "the data on /dev/sdb. Select"},
+		"a physical volume in an array": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "lvm2-pv")}, reason: holdsData, message: "the data on /dev/sdb. Select"},
 		"an array's own member":         {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "linux_raid_member")}},
 		"disks that an array skips":     {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "gpt", volumes.Partition{Size: 1}), disk("/dev/sdc", "sata", "luks")}},
 	} {
@@ -64,12 +66,15 @@ func TestPlacementsThatNeedConsent(t *testing.T) {
 			placements := volumes.ForChange([]byte(running), []byte(running+test.documents), nil, func() []volumes.Disk { return test.disks })
 			g.Expect(placements).NotTo(BeEmpty())
 
-			reason, message := volumes.ConsentFor(placements).Missing("/dev/other")
+			reason, message := volumes.ConsentFor(placements).Missing("w1", consents.Record{{Kind: consents.OverwriteDisks, Subjects: []string{"/dev/other"}}})
 			g.Expect(reason).To(Equal(test.reason))
 			g.Expect(message).To(ContainSubstring(test.message))
 
-			reason, _ = volumes.ConsentFor(placements).Missing("/dev/sda, /dev/sdb,/dev/rbd0")
+			reason, _ = volumes.ConsentFor(placements).Missing("w1", consents.Read(consenttest.Accepting(message, "w1")))
 			g.Expect(reason).To(BeEmpty())
+
+			reason, _ = volumes.ConsentFor(placements).Missing("w1", consents.Record{{Kind: consents.OverwriteDisks, Subjects: []string{"/dev/sda", "/dev/sdb", "/dev/rbd0"}}})
+			g.Expect(reason).To(BeEmpty(), "with a consent given ahead of time")
 		})
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -47,12 +50,22 @@ func (known Identity) lossOf(status Status, machine string) (problem string, cer
 		return "", false
 	case status.identified() && status.UUID != known.UUID:
 		return fmt.Sprintf("volume %s was on %s, and has been replaced by another on %s. Bring the first disk back, or give its data up with %s",
-			status.ID, known.Disk, status.DiskName, prose.Command("accept-disks", machine)), true
+			status.ID, known.Disk, status.DiskName, known.replacedBy(status, machine).Command()), true
 	case status.Failed():
-		return fmt.Sprintf("volume %s was on %s, and has failed: %s. %s", status.ID, known.Disk, status.Error, known.remedyForFailure(status, machine)), false
+		return fmt.Sprintf("volume %s was on %s, and has failed: %s. %s", status.ID, known.Disk, status.Error, known.remedyForFailure(status)), false
 	default:
 		return "", false
 	}
+}
+
+// replacedBy asks whether to give up the known volume, and keep the one that has taken its name.
+func (known Identity) replacedBy(status Status, machine string) consents.Question {
+	return consents.Question{Kind: consents.LostVolume, Machine: machine, Subjects: []string{known.UUID}, Facts: []string{status.UUID}}
+}
+
+// Accepted returns the statuses that a Machine's record accepts in the place of the known volumes.
+func (k Known) Accepted(statuses Statuses, machine string, record consents.Record) Statuses {
+	return xslices.Filter(statuses, func(status Status) bool { return record.Covers(k.of(status.ID).replacedBy(status, machine)) })
 }
 
 // missingDisk describes a volume whose disk has vanished since the boot. Talos looks for it again only at the next one.
@@ -90,13 +103,13 @@ func (known Identity) inUse(status Status) bool {
 	return usable && (known.ID == "" || unchanged)
 }
 
-func (known Identity) remedyForFailure(status Status, machine string) string {
+func (known Identity) remedyForFailure(status Status) string {
 	switch {
 	case strings.Contains(status.Error, severalMatches):
 		return "Remove the other disks, or narrow its diskSelector to that disk"
 	case status.UUID == known.UUID:
 		return "It is still on " + status.DiskName + ", so keep that disk, and correct the cause"
 	default:
-		return "Bring that disk back, or put in a blank one and run " + prose.Command("accept-disks", machine)
+		return "Bring that disk back, or put in a blank one, and then accept the new volume"
 	}
 }

@@ -7,7 +7,9 @@ import (
 
 	. "github.com/onsi/gomega"
 
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 // The volume is known with the UUID 1 on disk A. Each case expects a part of the loss's message, and whether reboots wait.
@@ -51,4 +53,16 @@ func TestLossIsUncertainWhileADiskHasTheVolumesPath(t *testing.T) {
 
 	statuses[0].PathReused = true
 	g.Expect(volumes.Known{}.Loss(statuses, "w1").Certain).To(BeFalse())
+}
+
+func TestConsentAcceptsOnlyTheReplacementThatWasShown(t *testing.T) {
+	g := NewWithT(t)
+	known := volumes.Known{{ID: "u-a", UUID: "1"}, {ID: "u-b", UUID: "2"}}
+	statuses := volumes.Statuses{{ID: "u-a", Phase: volumes.PhaseReady, UUID: "3"}, {ID: "u-b", Phase: volumes.PhaseReady, UUID: "4"}}
+	record := consents.Read(consenttest.Accepting(known.Loss(statuses[:1], "w1").Problem, "w1"))
+
+	g.Expect(known.Accepted(statuses, "w1", record)).To(Equal(statuses[:1]))
+
+	statuses[0].UUID = "5"
+	g.Expect(known.Accepted(statuses, "w1", record)).To(BeEmpty())
 }

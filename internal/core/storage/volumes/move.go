@@ -4,19 +4,19 @@ package volumes
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/siderolabs/gen/xslices"
 
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // A volume moves by being erased in a reboot, after which Talos creates it from its new settings. The user gives its
 // data up by its UUID, so that the consent covers no other volume of that name.
 
-// GivenUp returns the volumes that a value of the annotation erase-volumes names.
-func (s Statuses) GivenUp(annotation string) Known {
-	named := splitList(annotation)
+// GivenUp returns the volumes that a Machine's record allows to be erased.
+func (s Statuses) GivenUp(record consents.Record) Known {
+	named := record.Subjects(consents.EraseVolumes)
 
 	return Known{}.With(xslices.Filter(s, func(status Status) bool { return slices.Contains(named, status.UUID) }))
 }
@@ -28,9 +28,9 @@ func (k Known) HowToMove(machine string) string {
 	}
 
 	uuids := xslices.Map(k, func(volume Identity) string { return volume.UUID })
+	question := consents.Question{Kind: consents.EraseVolumes, Machine: machine, Subjects: uuids}
 
-	return "To give up the data in " + k.Names() + ", and have Talos create it again, run " +
-		prose.Command("accept-disks", machine, "--erase", strings.Join(uuids, ","))
+	return "To give up the data in " + k.Names() + " " + question.List() + ", and have Talos create it again, run " + question.Command()
 }
 
 // Names lists the volumes with their disks.

@@ -20,7 +20,8 @@ const (
 	ellipsis = "..."
 )
 
-// Shorten makes text Printable, and truncates it to 1024 bytes at a character boundary. Truncated text ends with "...".
+// Shorten makes text Printable, and truncates it to 1024 bytes at a character boundary. "..." marks the cut.
+// An accept command is kept.
 func Shorten(text string) string { return ShortenTo(text, maxLength) }
 
 // ShortenTo is like Shorten with a custom byte limit, which must be at least 3 to fit the ellipsis.
@@ -29,7 +30,27 @@ func ShortenTo(text string, limit int) string {
 		return text
 	}
 
-	return strings.ToValidUTF8(text[:limit-len(ellipsis)], "") + ellipsis
+	offer := offerBeyond(text, limit)
+
+	return strings.ToValidUTF8(text[:limit-len(ellipsis)-len(offer)], "") + ellipsis + offer
+}
+
+// offerBeyond returns the last sentence with an accept command, if the limit would cut that command off. Nothing else
+// tells the user its ID. Of a sentence that needs more than three quarters of the limit, it returns the end.
+func offerBeyond(text string, limit int) string {
+	start := strings.LastIndex(text, "'clusterctl ichor accept ")
+	if start < 0 {
+		return ""
+	}
+
+	end := start + len(quotedCommand.FindString(text[start:]))
+	from := max(strings.LastIndex(text[:start], ". ")+1, end-limit*3/4)
+
+	if end <= limit-len(ellipsis) || from > start {
+		return ""
+	}
+
+	return strings.ToValidUTF8(text[from:end], "")
 }
 
 // Message is Shorten for the whole message of a condition. The API server would reject a status with a longer one.

@@ -124,3 +124,22 @@ func TestControlCharactersAreMadePrintable(t *testing.T) {
 		})
 	}
 }
+
+func TestShortenKeepsTheLastAcceptCommand(t *testing.T) {
+	long := strings.Repeat("é", 600)
+	offer := "To give up [a b], run " + Command("accept", "id", "--cluster", "c")
+
+	for name, test := range map[string]struct{ text, suffix string }{
+		"at the end":              {long + ". " + offer, "é... " + offer},
+		"before another sentence": {long + ". " + offer + ". More", "é... " + offer},
+		"in a long sentence":      {long + offer, "é" + offer},
+		"before the cut":          {offer + ". " + long, "é..."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := Shorten(test.text)
+			if len(got) > 1024 || !utf8.ValidString(got) || !strings.HasSuffix(got, test.suffix) || strings.Count(got, offer) != 1 {
+				t.Errorf("got %d bytes: %s", len(got), got)
+			}
+		})
+	}
+}
