@@ -30,7 +30,7 @@ const (
 	// EraseVolumes lets a config change erase the volumes with some UUIDs, so that they can move.
 	EraseVolumes Kind = "erase-volumes"
 
-	// LostVolume gives up the volume with a UUID, and keeps its replacement.
+	// LostVolume gives up the volumes with some UUIDs, and keeps their replacements.
 	LostVolume Kind = "lost-volume"
 
 	// StrictLocal lets strict-local volumes be unavailable during one reboot.

@@ -30,7 +30,10 @@ func withKnownVolumes(o *Operation, s nodeops.State) nodeops.State {
 // that they cannot also excuse a later loss of a volume.
 func acceptDisks(o *Operation) nodeops.State {
 	s := o.State
-	s.Volumes = s.Volumes.Accepting(s.Volumes.Accepted(o.Node.Volumes, o.Disruption.Machine, s.GivenUp))
+	if s.Volumes.AcceptedBy(s.GivenUp, o.Node.Volumes, o.Disruption.Machine) {
+		s.Volumes = s.Volumes.Accepting(o.Node.Volumes)
+	}
+
 	s.GivenUp = nil
 
 	return s

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/siderolabs/gen/xslices"
-
 	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -30,8 +28,10 @@ type Loss struct {
 func (k Known) Loss(statuses Statuses, machine string) Loss {
 	var loss Loss
 
+	replacement := k.replacement(statuses, machine)
+
 	for _, status := range statuses {
-		problem, certain := k.of(status.ID).lossOf(status, machine)
+		problem, certain := k.of(status.ID).lossOf(status, machine, replacement)
 		loss.Problem = prose.JoinNonEmpty(". Also, ", loss.Problem, problem)
 		loss.Certain = loss.Certain || certain
 	}
@@ -40,7 +40,7 @@ func (k Known) Loss(statuses Statuses, machine string) Loss {
 }
 
 // lossOf compares a volume with its identity, which is the zero value if the volume is not known.
-func (known Identity) lossOf(status Status, machine string) (problem string, certain bool) {
+func (known Identity) lossOf(status Status, machine string, replacement consents.Question) (problem string, certain bool) {
 	switch {
 	case status.DiskMissing:
 		return known.missingDisk(status, machine), !status.PathReused
@@ -48,9 +48,9 @@ func (known Identity) lossOf(status Status, machine string) (problem string, cer
 		return known.duplicated(status, machine), true
 	case known.ID == "":
 		return "", false
-	case status.identified() && status.UUID != known.UUID:
+	case known.replacedBy(status):
 		return fmt.Sprintf("volume %s was on %s, and has been replaced by another on %s. Bring the first disk back, or give its data up with %s",
-			status.ID, known.Disk, status.DiskName, known.replacedBy(status, machine).Command()), true
+			status.ID, known.Disk, status.DiskName, replacement.Command()), true
 	case status.Failed():
 		return fmt.Sprintf("volume %s was on %s, and has failed: %s. %s", status.ID, known.Disk, status.Error, known.remedyForFailure(status)), false
 	default:
@@ -58,14 +58,27 @@ func (known Identity) lossOf(status Status, machine string) (problem string, cer
 	}
 }
 
-// replacedBy asks whether to give up the known volume, and keep the one that has taken its name.
-func (known Identity) replacedBy(status Status, machine string) consents.Question {
-	return consents.Question{Kind: consents.LostVolume, Machine: machine, Subjects: []string{known.UUID}, Facts: []string{status.UUID}}
+func (known Identity) replacedBy(status Status) bool {
+	return known.ID != "" && status.identified() && status.UUID != known.UUID
 }
 
-// Accepted returns the statuses that a Machine's record accepts in the place of the known volumes.
-func (k Known) Accepted(statuses Statuses, machine string, record consents.Record) Statuses {
-	return xslices.Filter(statuses, func(status Status) bool { return record.Covers(k.of(status.ID).replacedBy(status, machine)) })
+// replacement asks whether to give up all the known volumes that have been replaced, and keep the new ones.
+func (k Known) replacement(statuses Statuses, machine string) consents.Question {
+	question := consents.Question{Kind: consents.LostVolume, Machine: machine}
+
+	for _, known := range k {
+		if status := statuses.Of(known.ID); known.replacedBy(status) {
+			question.Subjects = append(question.Subjects, known.UUID)
+			question.Facts = append(question.Facts, status.UUID)
+		}
+	}
+
+	return question
+}
+
+// AcceptedBy reports whether a Machine's record accepts exactly the replacements that its node has.
+func (k Known) AcceptedBy(record consents.Record, statuses Statuses, machine string) bool {
+	return record.Covers(k.replacement(statuses, machine))
 }
 
 // missingDisk describes a volume whose disk has vanished since the boot. Talos looks for it again only at the next one.

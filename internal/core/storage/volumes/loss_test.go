@@ -55,14 +55,14 @@ func TestLossIsUncertainWhileADiskHasTheVolumesPath(t *testing.T) {
 	g.Expect(volumes.Known{}.Loss(statuses, "w1").Certain).To(BeFalse())
 }
 
-func TestConsentAcceptsOnlyTheReplacementThatWasShown(t *testing.T) {
+func TestConsentAcceptsOnlyTheReplacementsThatWereShown(t *testing.T) {
 	g := NewWithT(t)
 	known := volumes.Known{{ID: "u-a", UUID: "1"}, {ID: "u-b", UUID: "2"}}
 	statuses := volumes.Statuses{{ID: "u-a", Phase: volumes.PhaseReady, UUID: "3"}, {ID: "u-b", Phase: volumes.PhaseReady, UUID: "4"}}
-	record := consents.Read(consenttest.Accepting(known.Loss(statuses[:1], "w1").Problem, "w1"))
+	record := consents.Read(consenttest.Accepting(known.Loss(statuses, "w1").Problem, "w1"))
 
-	g.Expect(known.Accepted(statuses, "w1", record)).To(Equal(statuses[:1]))
+	g.Expect(known.AcceptedBy(record, statuses, "w1")).To(BeTrue())
 
 	statuses[0].UUID = "5"
-	g.Expect(known.Accepted(statuses, "w1", record)).To(BeEmpty())
+	g.Expect(known.AcceptedBy(record, statuses, "w1")).To(BeFalse())
 }
