@@ -12,6 +12,10 @@ spec:
       apiVersions: ["*"]
       operations: [UPDATE]
       resources: [machines]
+    - apiGroups: [controlplane.ichor.maesh.dev]
+      apiVersions: ["*"]
+      operations: [UPDATE]
+      resources: [taloscontrolplanes]
   matchConditions:
   - name: by-a-user
     expression: "!request.userInfo.username.matches('^system:serviceaccount:[^:]+:(capi|ichor-controlplane)-manager$')"
@@ -27,6 +31,13 @@ spec:
       !object.metadata.?annotations[?key].hasValue() || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
     message: >-
       the annotation abort-operation is retired. Set spec.abort of the TalosNode, or run 'clusterctl ichor abort HOST'
+    reason: Forbidden
+  - expression: >-
+      ['overwrite-disks', 'accept-disks', 'erase-volumes', 'insist', 'etcd-lost', 'erase-former-members'].map(name, 'controlplane.ichor.maesh.dev/' + name).all(key,
+      !object.metadata.?annotations[?key].hasValue() || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+    message: >-
+      the annotations overwrite-disks, accept-disks, erase-volumes, insist, etcd-lost and erase-former-members are retired.
+      Run 'clusterctl ichor accept ID' with the ID from the message that asks
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

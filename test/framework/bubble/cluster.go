@@ -128,6 +128,9 @@ type Cluster struct {
 	// LonghornSettings are those of a later InstallLonghorn.
 	LonghornSettings map[string]string
 
+	// MayBeOffline names a Longhorn volume whose downtime the user accepts.
+	MayBeOffline string
+
 	T   *testing.T
 	Ctx context.Context //nolint:containedctx // It is the test's.
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
@@ -51,7 +52,7 @@ var schemalessCRDs = sync.OnceValue(func() []*apiextensionsv1.CustomResourceDefi
 })
 
 // InstallLonghorn creates an attached volume for each list of nodes. Each volume must end with all its replicas, and
-// may never lack a readable copy unless the cluster has only one node.
+// may never lack a readable copy unless it is MayBeOffline, or the cluster has only one node.
 func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) LonghornSim {
 	admin := nodeopstest.Must(client.New(c.Network.adminConfig(), client.Options{Scheme: longhornsim.NewScheme()}))
 	for _, crd := range schemalessCRDs() {
@@ -70,7 +71,8 @@ func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) Longho
 	c.EachTick(func() { Must(sim.Settle(c.Ctx)) })
 	c.T.Cleanup(func() {
 		if len(c.World.Nodes()) > 1 {
-			c.Expect(sim.Violations()).To(BeEmpty())
+			accepted := func(violation string) bool { return strings.Contains(violation, " volume "+c.MayBeOffline+" has no") }
+			c.Expect(slices.DeleteFunc(sim.Violations(), accepted)).To(BeEmpty())
 		}
 
 		state := nodeopstest.Must(sim.State(context.WithoutCancel(c.Ctx)))

@@ -214,6 +214,7 @@ func TestVolumeWithALastReplicaIsNotErased(t *testing.T) {
 func TestConsentToTheDowntimeOfAStrictLocalVolumeCoversOneReboot(t *testing.T) {
 	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
 		c.LonghornSettings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
+		c.MayBeOffline = "local"
 		sim := c.InstallLonghorn("")
 		bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("local").Size(256<<20, 64<<20).On("w1").Locality("strict-local")))
 
