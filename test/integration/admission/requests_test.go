@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
 
@@ -112,6 +113,7 @@ func TestRetiredAnnotationIsRejectedWithItsReplacement(t *testing.T) {
 
 		return m
 	}
+	newControlPlane := func() client.Object { return builder.ControlPlane("absent", "cp", 1).Objects()[1] }
 
 	for name, test := range map[string]struct {
 		object      client.Object
@@ -119,6 +121,13 @@ func TestRetiredAnnotationIsRejectedWithItsReplacement(t *testing.T) {
 	}{
 		"reboot":          {newMachine(), "spec.reboot"},
 		"abort-operation": {newMachine(), "spec.abort"},
+
+		"overwrite-disks":      {newMachine(), "accept ID"},
+		"accept-disks":         {newMachine(), "accept ID"},
+		"erase-volumes":        {newMachine(), "accept ID"},
+		"insist":               {newControlPlane(), "accept ID"},
+		"etcd-lost":            {newControlPlane(), "accept ID"},
+		"erase-former-members": {newControlPlane(), "accept ID"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -20,6 +20,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/delivery"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -110,6 +111,10 @@ func (m team) run(t *testing.T, user, command string) string {
 // that only reads also runs with the roles above.
 func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 	m := newTeam(t, "commands")
+	loss := consents.Question{Kind: consents.DataLoss, Machine: "w", Subjects: []string{"pv"}}
+	asking := patchJSON(`{"status":{"conditions":[{"type":"Held","status":"True","reason":"Held","message":%q,"lastTransitionTime":"2026-01-01T00:00:00Z"}]}}`,
+		loss.List()+", run "+loss.Command())
+	NewWithT(t).Expect(admin.Status().Patch(t.Context(), &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: m.namespace, Name: "w"}}, asking)).To(Succeed())
 
 	for _, test := range []struct{ command, role, want string }{
 		{"plan", "viewer", "Cluster commands/c:"},
@@ -119,6 +124,7 @@ func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 		{"abort w", "operator", "Requested an abort"},
 		{"retry w", "operator", "Requested a retry on w"},
 		{"retry", "operator", "failed or postponed operation"},
+		{"accept --yes " + loss.ID(), "admin", "Stored your consent"},
 		{"validate", "admin", "valid"},
 		{"enable-operations", "admin", "Enabled node operations"},
 		{"rotate-ca --yes", "admin", "Requested a rotation"},
