@@ -7,6 +7,7 @@ package upgrade_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"testing"
@@ -52,6 +53,9 @@ type cluster struct {
 	management *clusterctl.World
 	client     client.Client
 	object     *clusterv1.Cluster
+
+	// upgraded is true once the new release is installed.
+	upgraded bool
 }
 
 // newCluster installs the release in a checkout, and creates a cluster with it.
@@ -104,6 +108,8 @@ func (c *cluster) upgradeIchor() {
 	target := "ichor:" + clusterctl.Version
 	_, err := c.management.Run(c.t.Context(), "upgrade", "apply", "--bootstrap", target, "--control-plane", target, "--wait-providers")
 	c.Expect(err).NotTo(HaveOccurred())
+
+	c.upgraded = true
 }
 
 // node is the state that changes if a node is replaced, rebooted or reconfigured, or if its bootstrap data is rewritten.
@@ -244,7 +250,18 @@ func (c *cluster) lease(g Gomega) map[string]disruption.Entry {
 	return lease.Entries
 }
 
+// plan returns the published plan. Of an earlier release, which kept it in a ConfigMap, it reads only the summary.
 func (c *cluster) plan(g Gomega) schedule.Plan {
+	if !c.upgraded {
+		var summary schedule.Summary
+
+		published := &corev1.ConfigMap{}
+		c.get(g, published, clusterName+"-node-plan")
+		g.Expect(json.Unmarshal([]byte(published.Data["summary.json"]), &summary)).To(Succeed())
+
+		return schedule.Plan{Summary: summary}
+	}
+
 	plan, err := plantest.Read(c.t.Context(), c.client, c.object)
 	g.Expect(err).NotTo(HaveOccurred())
 

@@ -23,6 +23,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/harness"
@@ -96,7 +97,8 @@ func upgradeWithPendingChanges(c *cluster) {
 }
 
 // upgradeDuringAnOperation upgrades from a release with node operations, which stay active throughout. The new release
-// must not repeat the operations that the old one finished, and must finish the one that it left running.
+// must not repeat the operations that the old one finished, and must finish the one that it left running, and
+// the reboot that it left pending.
 func upgradeDuringAnOperation(c *cluster) {
 	workers := c.workers()
 	rebooted, upgrading := workers[0], workers[1]
@@ -124,6 +126,10 @@ func upgradeDuringAnOperation(c *cluster) {
 	holdsTheLease := HaveKeyWithValue(upgrading.Name, HaveField("Operation", id))
 	c.Expect(c.lease(c)).To(holdsTheLease)
 
+	c.t.Log("Request another reboot, which waits for the upgrade, and store a consent")
+	c.annotate(rebooted, rebooted.Name, controlplanev1.RebootAnnotation, "again")
+	c.annotate(upgrading, upgrading.Name, controlplanev1.EraseVolumesAnnotation, "a-volume")
+
 	var before map[string]node
 
 	c.Eventually(func(g Gomega) { before = c.nodes(g) }).Should(Succeed())
@@ -132,12 +138,23 @@ func upgradeDuringAnOperation(c *cluster) {
 	c.Expect(operation(c).Record).To(And(HaveField("ID", id), HaveField("Step", nodeops.StepVerify)))
 	c.Expect(c.lease(c)).To(holdsTheLease)
 
+	c.Eventually(c.machines).Should(HaveEach(HaveField("Annotations", Not(HaveKey(BeElementOf(controlplanev1.RebootAnnotation, controlplanev1.EraseVolumesAnnotation))))))
+	c.get(c, upgrading, upgrading.Name)
+	c.Expect(consents.Read(upgrading.Annotations).Subjects(consents.EraseVolumes)).To(ConsistOf("a-volume"))
+
 	c.t.Log("Let the worker become ready")
 	c.setNeverReady(upgrading, "")
 	c.awaitIdle()
 	c.Expect(operation(c)).To(And(HaveField("History.LastOperation", id), HaveField("History.LastUpgrade", Not(BeEmpty()))))
 	c.Expect(c.plan(c).Nodes).To(ContainElement(And(HaveField("Machine", upgrading.Name), HaveField("Current.Version", newerTalos))))
-	c.Expect(c.nodes(c)).To(Equal(before), "the new release finds nothing else to do")
+
+	after := c.nodes(c)
+	c.Expect(after[rebooted.Name].BootID).NotTo(Equal(before[rebooted.Name].BootID), "the pending reboot is carried out")
+
+	expected := before[rebooted.Name]
+	expected.BootID = after[rebooted.Name].BootID
+	before[rebooted.Name] = expected
+	c.Expect(after).To(Equal(before), "the new release finds nothing else to do")
 }
 
 // checkout extracts a Git revision of Ichor and returns its directory. The path is always the same, so that Go's build

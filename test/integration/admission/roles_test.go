@@ -107,8 +107,8 @@ func (m team) run(t *testing.T, user, command string) string {
 	return strings.Join(strings.Fields(out.String()), " ")
 }
 
-// The commands run in this order. Each is forbidden for the roles below its own, and does its work with its own. A command
-// that only reads also runs with the roles above.
+// The commands run in this order. Each is forbidden for the roles below its own, and does its work with its own.
+// TestEachRoleIncludesTheOneBefore covers the roles above it.
 func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 	m := newTeam(t, "commands")
 	loss := consents.Question{Kind: consents.DataLoss, Machine: "w", Subjects: []string{"pv"}}

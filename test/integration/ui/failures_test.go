@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -19,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
@@ -26,18 +26,25 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// documentedRoles returns the Roles that the UI's how-to page recommends for the Clusters' namespace and for the manager's.
+// documentedRoles returns what the manual asks for to see every panel: the shipped viewer role with Secrets and ConfigMaps in the
+// Clusters' namespace, and the shipped installation-reader role in the manager's.
 func (w *world) documentedRoles() (clusters, manager *rbacv1.Role) {
-	page, err := os.ReadFile("../../../docs/how-to/ui.md")
+	manifest, err := os.ReadFile("../../../config/controlplane/rbac/user_roles.yaml")
 	w.Expect(err).NotTo(HaveOccurred())
 
-	_, manifests, _ := strings.Cut(string(page), "```yaml\n")
-	manifests, _, _ = strings.Cut(manifests, "```")
-	first, second, _ := strings.Cut(manifests, "---\n")
+	shipped := &rbacv1.RoleList{}
+	w.Expect(yaml.UnmarshalStrict(manifest, shipped)).To(Succeed())
 
-	clusters = &rbacv1.Role{}
-	manager = &rbacv1.Role{}
-	w.Expect(errors.Join(yaml.UnmarshalStrict([]byte(first), clusters), yaml.UnmarshalStrict([]byte(second), manager))).To(Succeed())
+	named := func(name string) *rbacv1.Role {
+		role := lists.First(shipped.Items, func(role rbacv1.Role) bool { return role.Name == name })
+
+		return &rbacv1.Role{ObjectMeta: role.ObjectMeta, Rules: role.Rules}
+	}
+
+	clusters = named("viewer")
+	clusters.Rules = append(clusters.Rules, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"configmaps", "secrets"}, Verbs: []string{"get"}})
+	manager = named("installation-reader")
+	manager.Namespace = "ichor-controlplane-system"
 
 	return clusters, manager
 }
@@ -62,6 +69,7 @@ func (w *world) lackPermissions(t *testing.T) {
 		role.Rules[i].Resources = slices.DeleteFunc(role.Rules[i].Resources, func(resource string) bool { return resource == "events" || resource == "secrets" })
 	}
 
+	role.Rules = slices.DeleteFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return len(rule.Resources) == 0 })
 	w.grant(user, role)
 
 	kubeconfig, err := w.UserKubeconfig(user)

@@ -48,7 +48,7 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 	w.grant(user, managerRole)
 
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: managerRole.Namespace, Name: name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: managerRole.Namespace, Name: "ichor-controlplane-manager-leader-election"},
 		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("manager"), LeaseDurationSeconds: new(int32(600)), RenewTime: new(metav1.NowMicro())},
 	}
 	w.Expect(w.Client.Create(w.Ctx, lease)).To(Succeed())
@@ -64,7 +64,7 @@ func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
 
 	publish := func(unhealthy string) {
 		w.Expect(plantest.Store(w.Ctx, w.Client, cluster, schedule.Plan{
-			Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason, Message: "All nodes are up to date", Leader: lease.Namespace + "/" + name},
+			Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason, Message: "All nodes are up to date", Leader: lease.Namespace + "/" + lease.Name},
 			Nodes:   []schedule.Row{{Machine: "worker", Blocker: nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: unhealthy}}},
 		})).To(Succeed())
 	}

@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // An Archive is a copy of up's state: its record, and its objects by etcd key, in protobuf or JSON. It must survive
@@ -54,4 +56,17 @@ func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
 	g.Expect(reader.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "d"}, patch)).To(Succeed())
 	g.Expect(patch.GetResourceVersion()).NotTo(BeEmpty())
 	g.Expect(reader.Get(t.Context(), client.ObjectKey{Namespace: "ns", Name: "a"}, patch)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
+}
+
+// Another computer must find a request or a consent that no manager has delivered yet, and the history.
+func TestExportKeepsRequestsConsentsAndTheHistory(t *testing.T) {
+	for kind, resource := range map[string]string{"TalosNode": "talosnodes", "TalosConsent": "talosconsents", "TalosHistory": "taloshistories"} {
+		t.Run(kind, func(t *testing.T) {
+			g := NewWithT(t)
+			key := KeyOf(resourceOf(controlplanev1.GroupVersion.WithKind(kind)), "ns", "a")
+
+			g.Expect(key).To(Equal("/registry/controlplane.ichor.maesh.dev/" + resource + "/ns/a"))
+			g.Expect(kept.MatchString(key) && !perStart.MatchString(key)).To(BeTrue())
+		})
+	}
 }
