@@ -4,6 +4,7 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -24,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosconfig"
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosconfigpatch"
 	"github.com/maesh-dev/ichor/bootstrap/webhooks"
+	"github.com/maesh-dev/ichor/internal/controller/attention"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
@@ -93,7 +96,11 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	keeper := clustersecrets.New(mgr.GetClient(), mgr.GetAPIReader(), metadata, recorder, clock.RealClock{}, options.Bundle...)
 	keeper.Made = metrics.BundleCreated
 
-	if err := mgr.Add(metrics.NewInventory(mgr.GetClient(), keeper)); err != nil {
+	waiting := &attention.Collector{Reader: mgr.GetClient(), Kinds: map[string]client.ObjectList{
+		"TalosConfig": &bootstrapv1.TalosConfigList{}, "TalosClusterConfig": &bootstrapv1.TalosClusterConfigList{}, "TalosConfigPatch": &bootstrapv1.TalosConfigPatchList{},
+	}}
+
+	if err := errors.Join(mgr.Add(metrics.NewInventory(mgr.GetClient(), keeper)), mgr.Add(waiting)); err != nil {
 		return fmt.Errorf("metrics: %w", err)
 	}
 

@@ -79,14 +79,23 @@ spec:
       annotations:
         summary: A node operation in Cluster {{ $labels.cluster }} has failed or is stuck. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
         runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/kinds/taloscontrolplane.md#failures
-    - alert: IchorNodeNeedsUser
-      expr: sum by (namespace, cluster, reason) (ichor_nodes{needs_user="true",reason!~"OperationFailed|OperationStuck"}) > 0
+    # IchorNodeOperationFailed covers the first two reasons, and RolloutStopped only repeats another.
+    - alert: IchorNeedsUser
+      expr: max by (namespace, cluster, reason) (ichor_needs_user{reason!~"OperationFailed|OperationStuck|RolloutStopped"}) > 0
       for: 15m
       labels:
         severity: warning
       annotations:
-        summary: A node of Cluster {{ $labels.cluster }} needs you ({{ $labels.reason }}). Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
-        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/reasons.md#node-operations
+        summary: Ichor waits for you ({{ $labels.reason }}). Run kubectl get talosnodes,taloscontrolplanes -n {{ $labels.namespace }}, or look up the reason.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/reasons.md#condition-reasons
+    - alert: IchorDrainBlocked
+      expr: max by (namespace, cluster) (ichor_node_operation_step_age_seconds{step="Drain"}) > 900
+      for: 0m
+      labels:
+        severity: warning
+      annotations:
+        summary: A drain in Cluster {{ $labels.cluster }} has lasted for over 15 minutes. Run kubectl get talosnodes -n {{ $labels.namespace }}
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-drain-is-blocked
     - alert: IchorNodeOperationBlocked
       expr: ichor_nodes{reason=~"EtcdUnsafe|StorageUnsafe|StorageBlocked|UpgradeUnsupported|ConfigInvalid"} > 0
       for: 2h

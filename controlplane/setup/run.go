@@ -38,6 +38,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
+	"github.com/maesh-dev/ichor/internal/controller/attention"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
@@ -127,6 +128,9 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		consents.SetupWithManager(mgr, concurrency),
 		addNodeOperations(mgr, reconciler, options), addFormerMembers(mgr, reconciler, concurrency),
 		settings.SetupWithManager(mgr, concurrency), topologies.SetupWithManager(mgr, concurrency),
+		mgr.Add(&attention.Collector{Reader: mgr.GetClient(), Kinds: map[string]client.ObjectList{
+			"TalosControlPlane": &controlplanev1.TalosControlPlaneList{}, "TalosNode": &controlplanev1.TalosNodeList{}, "TalosStorage": &bootstrapv1.TalosStorageList{},
+		}}),
 	); err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostcluster"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostmachine"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/attention"
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
@@ -130,6 +131,9 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 	each.ReconciliationTimeout = reconcileTimeout
 
 	return mgr, errors.Join(
+		mgr.Add(&attention.Collector{Reader: mgr.GetClient(), Kinds: map[string]client.ObjectList{
+			"TalosHost": &infrastructurev1.TalosHostList{}, "TalosHostMachine": &infrastructurev1.TalosHostMachineList{}, "TalosHostCluster": &infrastructurev1.TalosHostClusterList{},
+		}}),
 		clusterReconciler.SetupWithManager(mgr, each),
 		hostReconciler.SetupWithManager(mgr, each),
 		machineReconciler.SetupWithManager(ctx, mgr, each))

@@ -29,8 +29,9 @@ type TalosConsentSpec struct {
 // TalosConsent is a one-time yes, which the accept command creates. Ichor records it and deletes the object.
 //
 // +kubebuilder:object:root=true
-// +kubebuilder:resource:path=talosconsents,scope=Namespaced
+// +kubebuilder:resource:path=talosconsents,scope=Namespaced,categories=cluster-api
 // +kubebuilder:storageversion
+// +kubebuilder:metadata:labels="clusterctl.cluster.x-k8s.io/move="
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".spec.clusterName",description="Cluster"
 // +kubebuilder:printcolumn:name="ID",type="string",JSONPath=".spec.id",description="What is accepted"
 // +kubebuilder:printcolumn:name="By",type="string",JSONPath=".spec.acceptedBy",description="Who accepted it"

@@ -100,8 +100,9 @@ type HistoryEntry struct {
 // TalosHistory is one page of a Cluster's history, which the history command prints. Ichor writes it.
 //
 // +kubebuilder:object:root=true
-// +kubebuilder:resource:path=taloshistories,scope=Namespaced
+// +kubebuilder:resource:path=taloshistories,scope=Namespaced,categories=cluster-api
 // +kubebuilder:storageversion
+// +kubebuilder:metadata:labels="clusterctl.cluster.x-k8s.io/move="
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".metadata.labels['cluster\\.x-k8s\\.io/cluster-name']",description="Cluster"
 // +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".metadata.creationTimestamp",description="Time since creation"
 type TalosHistory struct {

@@ -245,6 +245,7 @@ func (n *TalosNode) SetConditions(conditions []metav1.Condition) { n.Status.Cond
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosnodes,shortName=tn,scope=Namespaced,categories=cluster-api
 // +kubebuilder:storageversion
+// +kubebuilder:metadata:labels="clusterctl.cluster.x-k8s.io/move="
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".metadata.labels['cluster\\.x-k8s\\.io/cluster-name']",description="Cluster"
 // +kubebuilder:printcolumn:name="Node",type="string",priority=1,JSONPath=".status.nodeName",description="Name of the Node"

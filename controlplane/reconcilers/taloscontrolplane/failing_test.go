@@ -9,7 +9,9 @@ import (
 
 	. "github.com/onsi/gomega"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -134,4 +136,28 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	f.r.Client = f.store
 	f.settle()
 	f.Expect(f.controlPlane().Status.Plan.Reason).To(Equal(reason))
+}
+
+func TestNoConditionOfAMachineStaysTrueWhileTheLeaseCannotBeRead(t *testing.T) {
+	f := newFixture(t)
+	f.setProvisioned(true)
+	f.Expect(f.reconcile(3)).Error().NotTo(HaveOccurred())
+
+	machine := &f.machines()[0]
+	conditions.Set(machine, trueCondition(controlplanev1.MachineEtcdMemberHealthyCondition, controlplanev1.MachineHealthyReason, ""))
+	f.Expect(f.store.Status().Update(f.ctx, machine)).To(Succeed())
+
+	f.r.Client = interceptor.NewClient(f.store, interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption) error {
+			if _, lease := object.(*corev1.ConfigMap); lease {
+				return context.DeadlineExceeded
+			}
+
+			return c.Get(ctx, key, object, options...)
+		},
+	})
+	f.fails(3)
+
+	f.Expect(conditions.Get(&f.machines()[0], controlplanev1.MachineEtcdMemberHealthyCondition)).To(
+		And(HaveField("Status", metav1.ConditionUnknown), HaveField("Reason", controlplanev1.PlanObservationFailedReason)))
 }

@@ -87,6 +87,8 @@ func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplane
 		}
 	}
 
+	r.reportMachinesUnknown(ctx, tcp)
+
 	err := r.patchStatus(ctx, before, tcp)
 	if err == nil || apierrors.IsConflict(err) {
 		return nil // the reconcile is retried
@@ -95,6 +97,29 @@ func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplane
 	countAction(actionReport, err)
 
 	return err
+}
+
+// reportMachinesUnknown does the same for the control plane's Machines, unless they are what cannot be read.
+func (r reporter) reportMachinesUnknown(ctx context.Context, tcp *controlplanev1.TalosControlPlane) {
+	machines, _ := objects.Machines(ctx, r.client, client.ObjectKey{Namespace: tcp.Namespace, Name: clusterName(tcp, nil)})
+
+	for i := range machines {
+		if !metav1.IsControlledBy(&machines[i], tcp) {
+			continue
+		}
+
+		m := &machine{stored: &machines[i], object: machines[i].DeepCopy()}
+
+		for _, condition := range ownedConditions(m.stored) {
+			if condition.Status == metav1.ConditionTrue {
+				conditions.Set(m.object, unknownCondition(condition.Type, controlplanev1.PlanObservationFailedReason, tcp.Status.Plan.Message))
+			}
+		}
+
+		if err := r.reportHealth(ctx, tcp, m); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to make the conditions of a Machine Unknown", "Machine", m.object.Name)
+		}
+	}
 }
 
 // patchStatus writes the status if it has changed, with an optimistic lock. It ignores NotFound.
@@ -290,7 +315,7 @@ func (r reporter) reportMachines(ctx context.Context, seen *observation, decisio
 			continue
 		}
 
-		if err := errors.Join(r.reportRemediation(ctx, m, decision.Remediation), r.reportHealth(ctx, seen, m)); err != nil {
+		if err := errors.Join(r.reportRemediation(ctx, m, decision.Remediation), r.reportHealth(ctx, seen.controlPlane, m)); err != nil {
 			errs = append(errs, fmt.Errorf("machine %s: report: %w", m.object.Name, err))
 		}
 	}
@@ -299,7 +324,7 @@ func (r reporter) reportMachines(ctx context.Context, seen *observation, decisio
 }
 
 // reportHealth applies Ichor's conditions without a lock, which would conflict with Cluster API's frequent updates.
-func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machine) error {
+func (r reporter) reportHealth(ctx context.Context, tcp *controlplanev1.TalosControlPlane, m *machine) error {
 	observed := ownedConditions(m.object)
 	if equality.Semantic.DeepEqual(ownedConditions(m.stored), observed) {
 		return nil
@@ -321,7 +346,7 @@ func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machin
 		return client.IgnoreNotFound(err)
 	}
 
-	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, object.GetResourceVersion())
+	r.deferrer.DeferNextReconcileUntilCacheUpToDate(tcp, machineGVK, object.GetResourceVersion())
 
 	return nil
 }

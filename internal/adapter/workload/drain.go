@@ -122,7 +122,10 @@ func pendingPods(batch []drainedPod) Pending {
 
 // Evict requests the eviction of the pending pods. The error names those that were rejected.
 func (d *Drain) Evict(ctx context.Context, pending Pending) error {
-	var rejected []string
+	var (
+		rejected []string
+		remedy   string
+	)
 
 	for _, pod := range pending.pods {
 		if pod.DeletionTimestamp != nil {
@@ -133,13 +136,14 @@ func (d *Drain) Evict(ctx context.Context, pending Pending) error {
 
 		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
 			rejected = append(rejected, fmt.Sprintf("a PodDisruptionBudget blocks the eviction of pod %s/%s (%s)", pod.Namespace, pod.Name, cause.Message))
+			remedy = ". Repair or add the application's other pods, or relax its budget"
 		} else if err != nil && !apierrors.IsNotFound(err) {
 			rejected = append(rejected, fmt.Sprintf("failed to evict pod %s/%s: %v", pod.Namespace, pod.Name, err))
 		}
 	}
 
 	if len(rejected) > 0 {
-		return errors.New(prose.Named(rejected))
+		return errors.New(prose.Named(rejected) + remedy)
 	}
 
 	return nil

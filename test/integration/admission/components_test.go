@@ -118,7 +118,7 @@ func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 		}
 
 		g.Expect(referenced).To(BeEmpty())
-		g.Expect(crds).To(HaveLen(map[*provider]int{bootstrap: 5, control: 2}[p]))
+		g.Expect(crds).To(HaveLen(map[*provider]int{bootstrap: 5, control: 5}[p]))
 	})
 }
 

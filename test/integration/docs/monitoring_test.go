@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	_ "github.com/maesh-dev/ichor/controlplane/setup" // registers the control-plane manager's metrics
+	"github.com/maesh-dev/ichor/internal/controller/attention"
 	"github.com/maesh-dev/ichor/internal/controller/metrics"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
@@ -44,6 +45,7 @@ func exportedMetrics(g Gomega) map[string][]string {
 
 	go func() {
 		registry.Describe(descriptors)
+		(&attention.Collector{}).Describe(descriptors)
 		close(descriptors)
 	}()
 

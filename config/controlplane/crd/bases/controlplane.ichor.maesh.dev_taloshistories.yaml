@@ -4,10 +4,14 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.21.0
+  labels:
+    clusterctl.cluster.x-k8s.io/move: ""
   name: taloshistories.controlplane.ichor.maesh.dev
 spec:
   group: controlplane.ichor.maesh.dev
   names:
+    categories:
+    - cluster-api
     kind: TalosHistory
     listKind: TalosHistoryList
     plural: taloshistories

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,8 +37,8 @@ const (
 var (
 	nodesGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "ichor_nodes",
-		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan. needs_user is true if only a person can clear that.",
-	}, []string{"namespace", "cluster", "talos_version", "reason", "needs_user"})
+		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan.",
+	}, []string{"namespace", "cluster", "talos_version", "reason"})
 
 	endpointGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "ichor_control_plane_endpoint_up",
@@ -227,16 +226,8 @@ func setNodesGauge(cluster client.ObjectKey, plan schedule.Plan) {
 	deleteSeries(cluster, nodesGauge)
 
 	for labels, count := range counts {
-		countNodes(cluster, labels[0], labels[1], count)
+		nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, labels[0], labels[1]).Set(count)
 	}
-}
-
-// countNodes sets one series of nodesGauge. A wait that the user has asked for, such as a lock, needs nobody.
-func countNodes(cluster client.ObjectKey, talosVersion, reason string, count float64) {
-	row := reasons.Of(reason)
-	needsUser := row.Class == reasons.NeedsUser && !row.Expected
-
-	nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, talosVersion, reason, strconv.FormatBool(needsUser)).Set(count)
 }
 
 func setEndpointGauge(cluster client.ObjectKey, up bool) {

@@ -68,22 +68,39 @@ tests:
         summary: Node operations in Cluster a are blocked (StorageBlocked). Run clusterctl ichor plan -n team --cluster a
         runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-rollout-is-stuck
 
-- name: a volume is lost, and another node is locked
+- name: a volume is lost, which the node and its control plane both report
   interval: 1m
   input_series:
-  - series: ichor_nodes{namespace="team",cluster="a",reason="VolumeLost",needs_user="true"}
+  - series: ichor_needs_user{kind="TalosNode",namespace="team",cluster="a",reason="VolumeLost"}
     values: 1x20
-  - series: ichor_nodes{namespace="team",cluster="b",reason="MachineLocked",needs_user="false"}
+  - series: ichor_needs_user{kind="TalosControlPlane",namespace="team",cluster="a",reason="VolumeLost"}
+    values: 1x20
+  - series: ichor_needs_user{kind="TalosControlPlane",namespace="team",cluster="a",reason="RolloutStopped"}
     values: 1x20
   alert_rule_test:
-  - {eval_time: 14m, alertname: IchorNodeNeedsUser, exp_alerts: []}
+  - {eval_time: 14m, alertname: IchorNeedsUser, exp_alerts: []}
   - eval_time: 16m
-    alertname: IchorNodeNeedsUser
+    alertname: IchorNeedsUser
     exp_alerts:
     - exp_labels: {severity: warning, namespace: team, cluster: a, reason: VolumeLost}
       exp_annotations:
-        summary: A node of Cluster a needs you (VolumeLost). Run clusterctl ichor plan -n team --cluster a
-        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/reasons.md#node-operations
+        summary: Ichor waits for you (VolumeLost). Run kubectl get talosnodes,taloscontrolplanes -n team, or look up the reason.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/reasons.md#condition-reasons
+
+- name: a drain is blocked
+  interval: 1m
+  input_series:
+  - series: ichor_node_operation_step_age_seconds{namespace="team",cluster="a",step="Drain"}
+    values: 0+60x20
+  alert_rule_test:
+  - {eval_time: 14m, alertname: IchorDrainBlocked, exp_alerts: []}
+  - eval_time: 16m
+    alertname: IchorDrainBlocked
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a}
+      exp_annotations:
+        summary: A drain in Cluster a has lasted for over 15 minutes. Run kubectl get talosnodes -n team
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-drain-is-blocked
 
 - name: an endpoint is down
   interval: 1m

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package attention exports as metrics what waits for a person. It reads the manager's cache on each scrape, and
+// classifies reasons by the table in package reasons, so a new reason needs no new alert.
+package attention
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
+)
+
+// collectTimeout limits a collection, which blocks only while the cache has not synced.
+const collectTimeout = 10 * time.Second
+
+var (
+	needsUser = prometheus.NewDesc("ichor_needs_user",
+		"Objects with a reason that only a person can clear, and that the user has not asked for.", []string{"kind", "namespace", "cluster", "reason"}, nil)
+
+	stepAge = prometheus.NewDesc("ichor_node_operation_step_age_seconds",
+		"The longest time for which a node of a Cluster has been in a step that is running.", []string{"namespace", "cluster", "step"}, nil)
+)
+
+// Collector reports on the objects of some kinds. As a runnable it runs only on the leader, so each object counts once.
+type Collector struct {
+	Reader client.Reader
+
+	// Kinds holds an empty list for each kind, by its name. The objects must have conditions.
+	Kinds map[string]client.ObjectList
+}
+
+// Start reports until ctx is done.
+func (c *Collector) Start(ctx context.Context) error {
+	// Another manager of the same process has registered the metrics already.
+	if err := ctrlmetrics.Registry.Register(c); errors.As(err, &prometheus.AlreadyRegisteredError{}) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+
+	defer ctrlmetrics.Registry.Unregister(c)
+
+	<-ctx.Done()
+
+	return nil
+}
+
+// Describe implements prometheus.Collector.
+func (*Collector) Describe(to chan<- *prometheus.Desc) {
+	to <- needsUser
+
+	to <- stepAge
+}
+
+// Collect implements prometheus.Collector. It logs a read error, and still reports the other kinds.
+func (c *Collector) Collect(to chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), collectTimeout)
+	defer cancel()
+
+	for kind, empty := range c.Kinds {
+		list := empty.DeepCopyObject().(client.ObjectList)
+		found := findings{objects: map[series]float64{}, stepAges: map[series]float64{}}
+
+		if err := errors.Join(c.Reader.List(ctx, list, client.UnsafeDisableDeepCopy), meta.EachListItem(list, found.add)); err != nil {
+			ctrl.Log.WithName("metrics").Error(err, "Failed to list objects for the metrics", "kind", kind)
+		}
+
+		for s, count := range found.objects {
+			to <- prometheus.MustNewConstMetric(needsUser, prometheus.GaugeValue, count, kind, s.namespace, s.cluster, s.value)
+		}
+
+		for s, age := range found.stepAges {
+			to <- prometheus.MustNewConstMetric(stepAge, prometheus.GaugeValue, age, s.namespace, s.cluster, s.value)
+		}
+	}
+}
+
+// series is a reason or a step in one Cluster.
+type series struct{ namespace, cluster, value string }
+
+type findings struct{ objects, stepAges map[series]float64 }
+
+func (f findings) add(item runtime.Object) error {
+	object := item.(client.Object)
+	of := func(value string) series {
+		return series{object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel], value}
+	}
+
+	reported := sets.New[string]()
+	for _, condition := range item.(conditions.Getter).GetConditions() {
+		reported.Insert(condition.Reason)
+	}
+
+	switch object := item.(type) {
+	case *controlplanev1.TalosControlPlane:
+		reported.Insert(object.Status.Plan.Reason)
+	case *controlplanev1.TalosNode:
+		if step := object.Status.Operation.Step; step != "" {
+			f.stepAges[of(step)] = max(f.stepAges[of(step)], time.Since(object.Status.Since.Time).Seconds())
+		}
+	}
+
+	for reason := range reported {
+		if row := reasons.Of(reason); row.Class == reasons.NeedsUser && !row.Expected {
+			f.objects[of(reason)]++
+		}
+	}
+
+	return nil
+}
