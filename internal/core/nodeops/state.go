@@ -29,7 +29,7 @@ type State struct {
 	// Abort is true from the user's request to abort the operation until Next has acted on it.
 	Abort bool
 
-	// Volumes are those that the node has had ready. GivenUp are the user's consents to their loss, until Next has acted on them.
+	// Volumes are those that the node has had ready. GivenUp are the consents to their loss, until Next uses them.
 	Volumes volumes.Known
 	GivenUp consents.Record
 
