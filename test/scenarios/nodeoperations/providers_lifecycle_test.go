@@ -126,7 +126,7 @@ func (c *cluster) takeObjects() []unstructured.Unstructured {
 		core("Cluster"), sim("SimCluster"), sim("SimMachineTemplate"), bootstrap("TalosClusterConfig"), bootstrap("TalosConfigPatch"),
 		bootstrap("TalosConfigTemplate"), controlplanev1.GroupVersion.WithKind("TalosControlPlane"), core("MachineDeployment"), core("MachineSet"),
 		core("Machine"), bootstrap("TalosConfig"), sim("SimMachine"), corev1.SchemeGroupVersion.WithKind("Secret"),
-		corev1.SchemeGroupVersion.WithKind("ConfigMap"),
+		corev1.SchemeGroupVersion.WithKind("ConfigMap"), controlplanev1.GroupVersion.WithKind("TalosHistory"),
 	)
 
 	// Every namespace has its own.
