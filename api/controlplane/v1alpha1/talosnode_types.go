@@ -167,7 +167,7 @@ type NodeOperation struct {
 	// +kubebuilder:validation:MaxLength=32
 	Effect string `json:"effect,omitempty"`
 
-	// step is the step that is running.
+	// step is the step that is running, or in which the operation has failed.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64

@@ -108,7 +108,7 @@ func (f findings) add(item runtime.Object) error {
 	case *controlplanev1.TalosControlPlane:
 		reported.Insert(object.Status.Plan.Reason)
 	case *controlplanev1.TalosNode:
-		if step := object.Status.Operation.Step; step != "" {
+		if step := object.Status.Operation.Step; step != "" && object.Status.Operation.Failure == "" {
 			f.stepAges[of(step)] = max(f.stepAges[of(step)], time.Since(object.Status.Since.Time).Seconds())
 		}
 	}

@@ -69,6 +69,7 @@ type Circumstances struct {
 // it also has that operation's entry. Only a new step or message changes anything, so that this causes no write.
 func (s State) Accounted(previous *State, c *Circumstances) State {
 	s.History.Entries = previous.History.Entries
+	s.History.FailedIn = previous.History.FailedIn
 	record := previous.Record
 
 	switch {
@@ -85,6 +86,10 @@ func (s State) Accounted(previous *State, c *Circumstances) State {
 		record.Account = openAccount(&record.Work, previous, c)
 	default:
 		return s
+	}
+
+	if s.Failed() && s.Failure.Goal != previous.Failure.Goal {
+		s.History.FailedIn = FailedIn{Goal: s.Failure.Goal, Step: record.Step, Started: Stamp(record.Started)}
 	}
 
 	if s.Running() {

@@ -65,8 +65,18 @@ type History struct {
 	// Awaited are the workloads that operations have left unavailable. Each leaves the list once it is available or gone.
 	Awaited []Awaited `json:"awaited,omitempty"`
 
+	// FailedIn is where the last operation was that has failed. No decision depends on it.
+	FailedIn FailedIn `json:"failedIn,omitzero"`
+
 	// Entries describe the last few operations, oldest first. The scheduler copies them to the Cluster's history.
 	Entries []controlplanev1.HistoryEntry `json:"entries,omitempty"`
+}
+
+// FailedIn is the step in which the work towards a goal has failed, and the start of that operation.
+type FailedIn struct {
+	Goal    Goal      `json:"goal"`
+	Step    Step      `json:"step"`
+	Started time.Time `json:"started,omitzero"`
 }
 
 // Retries is the number of consecutive attempts at the work with a key.

@@ -45,6 +45,26 @@ func TestTalosNodeAndMachineShowABlockedDrain(t *testing.T) {
 	})
 }
 
+func TestTalosNodeKeepsTheStepAndTheStartOfAFailedOperation(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		unblock := c.BlockDrain("w1")
+		c.RequestReboot("w1")
+		c.RunTo("w1", nodeops.StepDrain)
+		c.Resume()
+		c.RunFor(10 * time.Second)
+
+		started := talosNode(c, "w1").Status.Operation.StartTime
+
+		c.Abort("w1")
+		c.Stops("abort")
+		c.Expect(talosNode(c, "w1").Status.Operation).To(And(HaveField("Step", "Drain"), HaveField("StartTime", started), HaveField("Failure", Not(BeEmpty()))))
+		c.Expect(c.Plan().Nodes).To(HaveEach(HaveField("Step", BeEmpty())), "no step is running")
+
+		unblock()
+		c.Retry()
+	})
+}
+
 func TestNothingIsUpToDateWhileAMachineAwaitsARollout(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		report := func(status metav1.ConditionStatus, reason string) {

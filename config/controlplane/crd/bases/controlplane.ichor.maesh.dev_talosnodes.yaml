@@ -282,7 +282,8 @@ spec:
                     format: date-time
                     type: string
                   step:
-                    description: step is the step that is running.
+                    description: step is the step that is running, or in which the
+                      operation has failed.
                     maxLength: 64
                     minLength: 1
                     type: string

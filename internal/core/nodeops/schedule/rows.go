@@ -70,7 +70,7 @@ func isControlPlane(node *controlplanev1.TalosNode) bool {
 func storedRow(node *controlplanev1.TalosNode) Row {
 	status := &node.Status
 
-	return Row{
+	row := Row{
 		Machine:      node.Name,
 		Node:         status.NodeName,
 		ControlPlane: isControlPlane(node),
@@ -84,7 +84,16 @@ func storedRow(node *controlplanev1.TalosNode) Row {
 		Failure:      status.Operation.Failure,
 		Recovery:     status.Operation.Recovery,
 	}
+
+	if row.hasStopped() { // a row has only a step that is running
+		row.Step = ""
+	}
+
+	return row
 }
+
+// hasStopped reports whether the operation has failed, and Ichor does nothing more about that.
+func (r Row) hasStopped() bool { return r.Failure != "" && r.Recovery == "" }
 
 // Positions numbers the rows that have work, in ascending order, and gives the others zero. It keeps the stored numbers
 // where they fit, so that a node that finishes or moves ahead does not renumber all others.

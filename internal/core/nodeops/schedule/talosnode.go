@@ -51,6 +51,11 @@ func (r NodeReport) Status(stored *controlplanev1.TalosNodeStatus, now time.Time
 		status.Operation.StartTime = storedTime(record.Started)
 	}
 
+	if failed := r.Machine.State.History.FailedIn; r.Row.hasStopped() && failed.Goal == r.Machine.State.Failure.Goal {
+		status.Operation.Step = string(failed.Step)
+		status.Operation.StartTime = storedTime(failed.Started)
+	}
+
 	switch {
 	case r.Row.Step != "":
 		status.Since = storedTime(r.Machine.State.Record.Since)
