@@ -10,7 +10,14 @@ import (
 	"path/filepath"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/test/framework/installation"
+	"github.com/maesh-dev/ichor/test/framework/plantest"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -45,10 +52,27 @@ func withFleet(ctx context.Context, options stage.Options, workers int, profiles
 			return nil, err
 		}
 
+		if err := m.awaitTalosNodes(ctx); err != nil {
+			return nil, err
+		}
+
 		return nil, measure(m)
 	})
 
 	return err
+}
+
+// awaitTalosNodes waits until all TalosNodes are up to date. In a large cluster, they follow the summary.
+func (m *meter) awaitTalosNodes(ctx context.Context) error {
+	began := time.Now()
+
+	defer func() { progress("the TalosNodes have caught up after %v", time.Since(began).Round(time.Second)) }()
+
+	return wait.PollUntilContextTimeout(ctx, time.Second, operationsTimeout, true, func(ctx context.Context) (bool, error) {
+		plan, err := plantest.Read(ctx, m.Client, &clusterv1.Cluster{ObjectMeta: m.meta()})
+
+		return lists.Count(plan.Nodes, func(row schedule.Row) bool { return row.Reason == controlplanev1.PlanUpToDateReason }) == plan.Total, err
+	})
 }
 
 // usage is the cost of a rollout.

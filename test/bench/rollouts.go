@@ -136,7 +136,7 @@ func (r *patchRollout) measure(ctx context.Context, m *meter) (err error) {
 		return errors.New("the plan is up to date, but a worker lacks the patch")
 	}
 
-	return m.requirePassedCanary(ctx)
+	return errors.Join(m.awaitTalosNodes(ctx), m.requirePassedCanary(ctx))
 }
 
 // firstConfirmation returns a channel that is closed when any node is told to keep a config.

@@ -101,6 +101,9 @@ func TestSettingFollowsTheRolloutOfItsGeneration(t *testing.T) {
 
 			edit()
 			g.Expect(reasonOf(edited)).To(Equal(inProgress), "the failure predates the fix")
+			publish(controlplanev1.AwaitingRolloutReason, controlplanev1.AwaitingRolloutReason)
+			g.Expect(reasonOf(edited)).To(Equal(done), "an outdated worker with the strategy OnDelete has the settings too")
+			edit()
 			publish(upToDate, upToDate)
 			g.Expect(reasonOf(edited)).To(Equal(done))
 			publish(running, running)

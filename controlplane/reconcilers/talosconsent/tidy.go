@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -64,7 +65,7 @@ func (r *Reconciler) tidy(ctx context.Context, cluster *clusterv1.Cluster, cache
 
 	record := consents.Read(live.GetAnnotations()).Dated(now)
 	if mayExpire(live) {
-		record = record.Unexpired(now)
+		record = record.Unexpired(now, mayBeDeleted(live))
 	}
 
 	changed, _ := live.DeepCopyObject().(client.Object)
@@ -93,6 +94,13 @@ func mayExpire(object client.Object) bool {
 	machine, isMachine := object.(*clusterv1.Machine)
 
 	return isMachine && machine.DeletionTimestamp.IsZero() && !metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.OperationAnnotation)
+}
+
+// mayBeDeleted reports whether a Machine's deletion is held, or a rollout is to replace it.
+func mayBeDeleted(object client.Object) bool {
+	machine, _ := object.(*clusterv1.Machine)
+
+	return conditions.Has(machine, controlplanev1.MachineDeletionAllowedCondition) || conditions.IsFalse(machine, clusterv1.MachineUpToDateCondition)
 }
 
 // givenOtherwise returns the history entries of an object's retired annotations, and of what commands have asked ahead

@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/storageguard"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -175,7 +176,7 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	case r.machine.Name == "": // No Machine could hold a consent.
 		return verdict.Message()
 	default:
-		return prose.JoinNonEmpty(". ", verdict.Message(), storage.OfferLoss(r.machine.Name, guards.Erase, request))
+		return prose.JoinNonEmpty(". ", verdict.Message(), storage.OfferLoss(consents.DataLoss, r.machine.Name, guards.Erase, request))
 	}
 }
 

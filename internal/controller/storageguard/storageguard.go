@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Obstacle explains why storage would keep the deletion of a protected Machine from completing, or returns "".
@@ -53,6 +54,11 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	}
 
 	if !verdict.MayStart() {
+		// No condition of the Machine has the whole message, so an offer must not be cut off.
+		if offer := storage.OfferDeletion(machine, state.Guards(request.Policy), request); offer != "" {
+			return prose.ShortenForStatus(verdict.Message() + ". " + offer), verdict.NeedsUser()
+		}
+
 		message := verdict.Message() + ". " + storage.WayOut(machine, state.Guards(request.Policy), request)
 
 		return storage.BriefHold(machine, message), verdict.NeedsUser()

@@ -3,6 +3,7 @@
 package consents_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -132,4 +133,26 @@ func TestRecordHoldsEachYesOnceAndLeavesNothingBehind(t *testing.T) {
 
 	consents.Remove(object.Annotations, consents.Insist, consents.All)
 	g.Expect(object.Annotations).To(BeEmpty())
+}
+
+func TestLossIsAcceptedOnlyBrieflyOnceNoDeletionIsWanted(t *testing.T) {
+	g := NewWithT(t)
+	given := time.Unix(0, 0)
+	record := consents.Record{{Kind: consents.DataLoss, Time: given}}
+
+	g.Expect(record.Unexpired(given.Add(time.Minute), false)).To(HaveLen(1))
+	g.Expect(record.Unexpired(given.Add(time.Hour), false)).To(BeEmpty())
+	g.Expect(record.Unexpired(given.Add(24*time.Hour), true)).To(HaveLen(1), "the deletion waits for its window")
+}
+
+func TestOfferForManyVolumesFitsIntoAStatus(t *testing.T) {
+	question := about(consents.StrictLocal)
+	for i := range 60 {
+		question.Subjects = append(question.Subjects, fmt.Sprintf("pvc-%036d", i))
+	}
+
+	message := prose.ShortenForStatus(strings.Repeat("A long cause. ", 1000) + "To allow " + question.List() + ", run " + question.Command())
+	offer, _ := consents.Find(question.ID(), []string{message}, []string{question.Machine})
+
+	NewWithT(t).Expect(offer.Entry.Subjects).To(Equal(question.Subjects))
 }

@@ -21,8 +21,11 @@ type Kind string
 
 // The kinds that concern a Machine.
 const (
-	// DataLoss lets a deletion or an erasure destroy the node's data of volumes, backing images and OSDs.
+	// DataLoss lets a deletion destroy the node's data of volumes, backing images and OSDs.
 	DataLoss Kind = "data-loss"
+
+	// EraseData lets a config change that erases volumes destroy such data.
+	EraseData Kind = "erase-data"
 
 	// OverwriteDisks lets new volumes take disks although that overwrites data or is unsafe.
 	OverwriteDisks Kind = "overwrite-disks"
@@ -58,7 +61,7 @@ const (
 // listsSubjects is true for the kinds whose question changes or vanishes before the consent is used up. Their Entry
 // therefore has the subjects, which are their only facts, and their message must include the List.
 func (k Kind) listsSubjects() bool {
-	return k == DataLoss || k == EraseVolumes || k == StrictLocal || k == EtcdLost
+	return k == DataLoss || k == EraseData || k == EraseVolumes || k == StrictLocal || k == EtcdLost
 }
 
 // Question is something that waits for a one-time yes.

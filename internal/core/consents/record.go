@@ -17,6 +17,9 @@ import (
 // Lifetime is how long a consent for a Machine may stay unused.
 const Lifetime = 7 * 24 * time.Hour
 
+// unwantedLifetime is that of DataLoss while nothing is about to delete the Machine.
+const unwantedLifetime = time.Hour
+
 // Entry is one yes. It answers the question with its ID, and any question of its kind about only its subjects.
 type Entry struct {
 	Kind     Kind     `json:"kind"`
@@ -136,7 +139,13 @@ func (r Record) Dated(now time.Time) Record {
 	})
 }
 
-// Unexpired returns the dated entries that are within their Lifetime.
-func (r Record) Unexpired(now time.Time) Record {
-	return xslices.Filter(r, func(e Entry) bool { return now.Sub(e.Time) < Lifetime })
+// Unexpired returns the dated entries that are within their lifetime.
+func (r Record) Unexpired(now time.Time, mayBeDeleted bool) Record {
+	return xslices.Filter(r, func(e Entry) bool {
+		if e.Kind == DataLoss && !mayBeDeleted {
+			return now.Sub(e.Time) < unwantedLifetime
+		}
+
+		return now.Sub(e.Time) < Lifetime
+	})
 }

@@ -15,7 +15,7 @@ func RolledOut(reason, message string) metav1.Condition {
 	condition := metav1.Condition{Type: controlplanev1.RolledOutCondition, Status: metav1.ConditionFalse, Reason: controlplanev1.RolloutInProgressReason, Message: message}
 
 	switch {
-	case reason == controlplanev1.PlanUpToDateReason:
+	case reason == controlplanev1.PlanUpToDateReason, reason == controlplanev1.AwaitingRolloutReason: // with OnDelete, that can last for good
 		condition.Status = metav1.ConditionTrue
 		condition.Reason = controlplanev1.RolledOutReason
 		condition.Message = ""

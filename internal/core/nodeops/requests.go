@@ -33,6 +33,7 @@ type Request struct {
 }
 
 // Converted holds a digest of the value of each retired annotation, or "" if the Machine does not have that.
+// Reboot outlasts its annotation, so that a template that sets the value again repeats no reboot.
 type Converted struct {
 	Reboot Goal   `json:"reboot,omitempty"`
 	Abort  string `json:"abort,omitempty"`
@@ -45,7 +46,7 @@ func (s State) RebootRequested() bool {
 
 // convert takes the requests that earlier releases stored in annotations. A reboot keeps the goal that they gave it.
 func (r *Requests) convert(annotations map[string]string, running bool) {
-	var found Converted
+	found := Converted{Reboot: r.Converted.Reboot}
 
 	if value, ok := annotations[controlplanev1.RebootAnnotation]; ok {
 		found.Reboot = RebootGoal(value)

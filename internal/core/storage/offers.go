@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/maesh-dev/ichor/internal/core/consents"
 )
 
@@ -14,9 +17,9 @@ type Check func(Request) Verdict
 
 // OfferLoss returns the sentence that asks to accept the loss of all that blocks a check on a Machine. It returns "" if
 // the check does not need that, or would still block.
-func OfferLoss(machine string, check Check, request Request) string {
+func OfferLoss(kind consents.Kind, machine string, check Check, request Request) string {
 	verdict := check(request)
-	question := consents.Question{Kind: consents.DataLoss, Machine: machine, Subjects: verdict.losses()}
+	question := consents.Question{Kind: kind, Machine: machine, Subjects: leastLosses(verdict, check, request)}
 	request.AcceptedLosses = slices.Concat(request.AcceptedLosses, question.Subjects)
 
 	if len(question.Subjects) == 0 || verdict.MayStart() || !check(request).MayStart() {
@@ -24,6 +27,33 @@ func OfferLoss(machine string, check Check, request Request) string {
 	}
 
 	return wayOutPrefix + verdict.givingUp() + " " + question.List() + ", run " + question.Command()
+}
+
+// OneReplica names the node's replica of a volume among the accepted losses. That does not cover the volume's last copy.
+func OneReplica(volume string) string { return volume + ":replica" }
+
+// leastLosses is losses, but names only the node's replica where that suffices. If the other copies of such a volume
+// fail before the deletion, the user is asked again.
+func leastLosses(verdict Verdict, check Check, request Request) []string {
+	names := verdict.losses()
+	request.AcceptedLosses = slices.Concat(request.AcceptedLosses, xslices.Map(names, OneReplica))
+
+	remaining := check(request)
+	whole := sets.New(remaining.StrandedOSDs...)
+
+	for _, volume := range remaining.Blocking() {
+		if !volume.Evictable {
+			whole.Insert(volume.Name)
+		}
+	}
+
+	for i, name := range names {
+		if !whole.Has(name) {
+			names[i] = OneReplica(name)
+		}
+	}
+
+	return names
 }
 
 // losses names all that a user would have to give up.

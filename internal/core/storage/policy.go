@@ -69,17 +69,21 @@ type Request struct {
 	// AcceptedLosses are the volumes, CSI drivers, backing images and OSDs that a deletion may destroy.
 	AcceptedLosses []string
 
+	// AcceptedErasures take their place in the check of a config change that erases volumes.
+	AcceptedErasures []string
+
 	// Gone is true if the node's machine no longer exists.
 	Gone bool
 }
 
-// WithAnnotations returns the request with Acknowledged and AcceptedLosses taken from the annotations of a Machine:
+// WithAnnotations returns the request with all that the user has accepted, from the annotations of a Machine:
 // its standing policy, and its one-time consents.
 func (r Request) WithAnnotations(annotations map[string]string) Request {
 	names := func(key string) []string { return strings.Fields(strings.ReplaceAll(annotations[key], ",", " ")) }
 	record := consents.Read(annotations)
 	r.Acknowledged = append(names(bootstrapv1.AcknowledgeStrictLocalAnnotation), record.Subjects(consents.StrictLocal)...)
 	r.AcceptedLosses = append(names(bootstrapv1.AcceptDataLossAnnotation), record.Subjects(consents.DataLoss)...)
+	r.AcceptedErasures = append(names(bootstrapv1.AcceptDataLossAnnotation), record.Subjects(consents.EraseData)...)
 
 	return r
 }

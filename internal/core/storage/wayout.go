@@ -9,6 +9,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -40,7 +41,7 @@ func WayOut(machine *clusterv1.Machine, systems System, request Request) string 
 
 // OfferDeletion is OfferLoss for the deletion of a Machine, with a command that names its Cluster.
 func OfferDeletion(machine *clusterv1.Machine, systems System, request Request) string {
-	return prose.ForCluster(OfferLoss(machine.Name, systems.Delete, request), machine.Namespace, machine.Spec.ClusterName)
+	return prose.ForCluster(OfferLoss(consents.DataLoss, machine.Name, systems.Delete, request), machine.Namespace, machine.Spec.ClusterName)
 }
 
 // UncheckedWayOut is WayOut for a deletion whose volumes are unknown.

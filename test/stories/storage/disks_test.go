@@ -204,7 +204,7 @@ func TestVolumeWithALastReplicaIsNotErased(t *testing.T) {
 		})
 		c.Accept("w1", consents.EraseVolumes)
 		c.RunFor(5 * time.Minute)
-		c.Reports(controlplanev1.StorageBlockedReason, "only", "accept data-loss-")
+		c.Reports(controlplanev1.StorageBlockedReason, "only", "accept erase-data-")
 		c.Expect(c.Node("w1").Boots()).To(Equal(1))
 
 		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.AdditionalDisks[0].Volume.MinSize = "100GiB" })

@@ -22,7 +22,7 @@ func spendConsents(annotations map[string]string, polled *poll, before, next *no
 	// An entry without an ID may have been given ahead of the change that needs it.
 	consents.Remove(annotations, consents.OverwriteDisks, func(e consents.Entry) bool { return formatted || (assessment.InSync && e.ID != "") })
 	consents.Remove(annotations, consents.EraseVolumes, func(consents.Entry) bool { return assessment.InSync })
-	consents.Remove(annotations, consents.DataLoss, func(consents.Entry) bool { return rebooted && len(work.Erases) > 0 })
+	consents.Remove(annotations, consents.EraseData, func(consents.Entry) bool { return assessment.InSync || (rebooted && len(work.Erases) > 0) })
 	consents.Remove(annotations, consents.StrictLocal, func(consents.Entry) bool { return rebooted || nothingWaits })
 	consents.Remove(annotations, consents.DropExtension, func(consents.Entry) bool { return nothingWaits })
 }

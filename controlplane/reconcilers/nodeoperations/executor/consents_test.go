@@ -20,9 +20,10 @@ func TestConsentEndsOnceItIsUsedOrNothingWaitsForIt(t *testing.T) {
 		{Kind: consents.OverwriteDisks, ID: "overwrite"},
 		{Kind: consents.OverwriteDisks, Subjects: []string{"ahead"}},
 		{Kind: consents.EraseVolumes, ID: "erase"},
-		{Kind: consents.DataLoss, ID: "loss"},
+		{Kind: consents.EraseData, ID: "loss"},
 		{Kind: consents.StrictLocal, ID: "downtime"},
 		{Kind: consents.DropExtension, ID: "extension"},
+		{Kind: consents.DataLoss, ID: "deletion"},
 	}
 	config := []byte("config")
 	reboot := nodeops.Work{Kind: nodeops.KindReboot, Impact: nodeops.ImpactReboot}
@@ -35,8 +36,8 @@ func TestConsentEndsOnceItIsUsedOrNothingWaitsForIt(t *testing.T) {
 		spent      []int // indexes of entries
 	}{
 		"a change waits":        {},
-		"an upgrade waits":      {assessment: nodeops.Assessment{InSync: true, Work: nodeops.Work{Kind: nodeops.KindUpgrade}}, spent: []int{0, 2}},
-		"nothing waits":         {assessment: nodeops.Assessment{InSync: true}, spent: []int{0, 2, 4, 5}},
+		"an upgrade waits":      {assessment: nodeops.Assessment{InSync: true, Work: nodeops.Work{Kind: nodeops.KindUpgrade}}, spent: []int{0, 2, 3}},
+		"nothing waits":         {assessment: nodeops.Assessment{InSync: true}, spent: []int{0, 2, 3, 4, 5}},
 		"a volume is created":   {ended: nodeops.Work{Kind: nodeops.KindConfig, Formats: true, ConfigHash: nodeops.Hash(config)}, spent: []int{0, 1}},
 		"a reboot is postponed": {ended: reboot},
 		"the node has rebooted": {ended: reboot, bootID: "next", spent: []int{4}},

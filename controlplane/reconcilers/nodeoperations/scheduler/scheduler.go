@@ -112,7 +112,7 @@ func (r *Scheduler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 
 		return ctrl.Result{}, nil
 	case s.Paused():
-		return ctrl.Result{}, nodeWriter{s}.reportPause(ctx)
+		return ctrl.Result{}, nodeWriter{s}.reportUnrefreshed(ctx)
 	}
 
 	stored, _ := r.memories.LoadOrStore(s.Key, &memory{})
@@ -160,7 +160,7 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 
 	if s.Deleting() {
-		return poll, dropAfterRebootHooks(ctx, s.Client, v.allMachines)
+		return poll, errors.Join(dropAfterRebootHooks(ctx, s.Client, v.allMachines), nodeWriter{s.Scope}.reportUnrefreshed(ctx))
 	}
 
 	s.snapshots.TakeIfDue(ctx)

@@ -206,8 +206,8 @@ func (s nodeWriter) reportMachine(report schedule.NodeReport) []write {
 	}}
 }
 
-// reportPause makes the conditions of the TalosNodes Unknown.
-func (s nodeWriter) reportPause(ctx context.Context) error {
+// reportUnrefreshed makes the conditions of the TalosNodes Unknown, for a Cluster that is paused or being deleted.
+func (s nodeWriter) reportUnrefreshed(ctx context.Context) error {
 	nodes, err := disruption.ListNodes(ctx, s.Client, s.Cluster)
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (s nodeWriter) reportPause(ctx context.Context) error {
 
 	var writes []write
 	for i := range nodes {
-		writes = append(writes, s.update(&nodes[i], schedule.PausedStatus(&nodes[i].Status, s.Clock.Now()))...)
+		writes = append(writes, s.update(&nodes[i], schedule.UnrefreshedStatus(&nodes[i].Status, s.Deleting(), s.Clock.Now()))...)
 	}
 
 	unfinished, err := perform(ctx, writes, writesPerPass)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -79,4 +80,18 @@ func TestOnlyAMachineThatIsGoneCountsAsDeleted(t *testing.T) {
 
 	g.Expect(history.List(t.Context(), f.Client, f.Cluster)).To(ConsistOf(And(HaveField("Kind", "Delete"), HaveField("Machine", "w001"))))
 	g.Expect(disruption.ListNodes(t.Context(), f.Client, f.Cluster)).To(ConsistOf(HaveField("OwnerReferences", ContainElement(HaveField("UID", types.UID("restored"))))))
+}
+
+func TestNoTalosNodeStaysHealthyWhileItsClusterIsDeleted(t *testing.T) {
+	g := NewWithT(t)
+	f := scopetest.New()
+	v, rows := idleWorkers(1)
+
+	g.Expect(passOf(f).reporter.publishNodes(t.Context(), v, rows)).To(Succeed())
+
+	f.Cluster.DeletionTimestamp = new(metav1.NewTime(scopetest.Now))
+	g.Expect(nodeWriter{f.Scope}.reportUnrefreshed(t.Context())).To(Succeed())
+
+	g.Expect(disruption.ListNodes(t.Context(), f.Client, f.Cluster)).To(ConsistOf(HaveField("Status", And(
+		HaveField("Reason", controlplanev1.PlanClusterDeletingReason), HaveField("Conditions", HaveEach(HaveField("Status", metav1.ConditionUnknown)))))))
 }

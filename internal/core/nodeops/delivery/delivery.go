@@ -103,8 +103,7 @@ func store(machine *clusterv1.Machine, state *nodeops.State) (map[string]string,
 	maps.Copy(annotations, machine.Annotations)
 
 	if records.ApplierOf(machine, controlplanev1.RebootAnnotation) == "" {
-		delete(annotations, controlplanev1.RebootAnnotation)
-		state.Requests.Converted.Reboot = ""
+		delete(annotations, controlplanev1.RebootAnnotation) // Converted keeps its value: a restore drops the applier, which then returns
 	}
 
 	if records.ApplierOf(machine, controlplanev1.AbortOperationAnnotation) == "" {

@@ -200,6 +200,14 @@ func TestStoredRebootAnnotationKeepsItsGoal(t *testing.T) {
 
 			delete(p.machine.Annotations, controlplanev1.RequestsAnnotation)
 			p.Expect(p.deliver().RebootRequested()).To(BeFalse(), "the record is removed")
+
+			p.machine.Annotations[controlplanev1.RebootAnnotation] = value
+			p.deliver()
+			p.edit("asker", func(s *spec) { s.Reboot = "later" })
+			p.Expect(p.deliver().RebootRequested()).To(BeTrue())
+			p.operate(serve)
+			p.machine.Annotations[controlplanev1.RebootAnnotation] = value
+			p.Expect(p.deliver().RebootRequested()).To(BeFalse(), "a template sets the value again after a later reboot")
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -33,8 +34,13 @@ func (d Disruption) checkStorage() nodeops.Blocker {
 	// A reboot may take a volume's last replica offline for a while, but an erasure loses it, so it has its own check.
 	if len(d.Work.Erases) > 0 {
 		erase := d.Storage.Confirming(d.Longhorn).Erase
-		if verdict := erase(d.Request); !verdict.OK() {
-			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", prose.JoinNonEmpty(". ", verdict.Message(), storage.OfferLoss(d.Machine, erase, d.Request)))
+		request := d.Request
+		request.AcceptedLosses = request.AcceptedErasures
+
+		if verdict := erase(request); !verdict.OK() {
+			offer := storage.OfferLoss(consents.EraseData, d.Machine, erase, request)
+
+			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", prose.JoinNonEmpty(". ", verdict.Message(), offer))
 		}
 	}
 

@@ -101,7 +101,7 @@ func NewPlan(admissions []Admission) Plan {
 
 	for _, admission := range admissions {
 		row := withDeletion(rowOf(admission), admission.Machine)
-		row.Message = prose.Shorten(row.Message)
+		row.Message = prose.ShortenForStatus(row.Message)
 		plan.Nodes = append(plan.Nodes, row)
 
 		if row.Reason == controlplanev1.PlanUpToDateReason {

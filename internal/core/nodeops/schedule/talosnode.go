@@ -194,14 +194,20 @@ func withConditions(stored []metav1.Condition, now time.Time, observed ...metav1
 	return all
 }
 
-// PausedStatus returns a stored status whose conditions are Unknown, because nothing refreshes them during a pause.
-func PausedStatus(stored *controlplanev1.TalosNodeStatus, now time.Time) controlplanev1.TalosNodeStatus {
+// UnrefreshedStatus returns a stored status whose conditions are Unknown, because the Cluster is paused or being deleted.
+func UnrefreshedStatus(stored *controlplanev1.TalosNodeStatus, clusterDeleted bool, now time.Time) controlplanev1.TalosNodeStatus {
 	status := *stored
+	cause := nodeops.Blocked(controlplanev1.PlanPausedReason, "The Cluster is paused, so this status is from before the pause")
+
+	if clusterDeleted {
+		cause = nodeops.Blocked(controlplanev1.PlanClusterDeletingReason, "The Cluster is being deleted")
+		status = Row{Node: stored.NodeName, Blocker: cause}.Status()
+		status.Conditions = stored.Conditions
+	}
 
 	for _, condition := range stored.Conditions {
 		status.Conditions = withConditions(status.Conditions, now, metav1.Condition{
-			Type: condition.Type, Status: metav1.ConditionUnknown, Reason: controlplanev1.PlanPausedReason,
-			Message: "The Cluster is paused, so this status is from before the pause",
+			Type: condition.Type, Status: metav1.ConditionUnknown, Reason: cause.Reason, Message: cause.Message,
 		})
 	}
 

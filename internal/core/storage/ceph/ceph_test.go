@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -213,7 +214,7 @@ func TestStrandedOSDIsGivenUpByTheOfferedConsent(t *testing.T) {
 	f.request.Node = "node-2"
 	systems := storage.Systems{ceph.New(f, f.now)}
 
-	offer := storage.OfferLoss("m", systems.Delete, f.request)
+	offer := storage.OfferLoss(consents.DataLoss, "m", systems.Delete, f.request)
 	if verdict := systems.Delete(f.request.WithAnnotations(consenttest.Accepting(offer, "m"))); !verdict.OK() {
 		t.Errorf("after accepting %q: %s", offer, verdict.Message())
 	}

@@ -106,7 +106,7 @@ func (r *removal) check(v *volumeState) storage.VolumeVerdict {
 func (r *removal) acceptLoss(name string, result storage.VolumeVerdict) storage.VolumeVerdict {
 	switch {
 	case result.Result == storage.ResultOK || result.Evictable:
-	case slices.Contains(r.request.AcceptedLosses, name):
+	case slices.Contains(r.request.AcceptedLosses, name), slices.Contains(r.request.AcceptedLosses, storage.OneReplica(name)):
 		return storage.LossAccepted()
 	case !r.host.reachable() && r.operation == "delete":
 		result.Detail += ", or accept the loss"

@@ -5,8 +5,11 @@ package longhorn_test
 import (
 	"testing"
 
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 var (
@@ -149,4 +152,21 @@ func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
 		"WaitHealthy":           {given{here, waitHealthy}, stuck},
 		"loss accepted":         {given{here, nodeDown("a"), acceptLoss("base")}, allowed().reporting("was accepted")},
 	})
+}
+
+// The user gives up the replica on a, because no node is left for it. Then the other two fail.
+func TestConsentToLoseAReplicaDoesNotCoverTheLastCopy(t *testing.T) {
+	before := given{volumeOn("a b c")}.build()
+	offer := storage.OfferLoss(consents.DataLoss, "m", before.state().Delete, before.request)
+	accepted := before.request.WithAnnotations(consenttest.Accepting(offer, "m"))
+
+	check.Contains(t, offer, "[data:replica]")
+	check.Equal(t, true, before.state().Delete(accepted).OK())
+
+	after := given{volumeOn("a b c"), replicaFailedOn("b"), replicaFailedOn("c"), cordoned("b"), cordoned("c")}.build()
+	check.Equal(t, false, after.state().Delete(accepted).OK())
+
+	again := storage.OfferLoss(consents.DataLoss, "m", after.state().Delete, accepted)
+	check.Contains(t, again, "[data]")
+	check.Equal(t, true, after.state().Delete(after.request.WithAnnotations(consenttest.Accepting(again, "m"))).OK())
 }

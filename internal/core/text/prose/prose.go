@@ -17,12 +17,26 @@ const (
 	// maxLength limits each item in bytes, because a condition message may have at most 32768 characters.
 	maxLength = 1024
 
-	ellipsis = "..."
+	ellipsis      = "..."
+	acceptCommand = "'clusterctl ichor accept "
 )
 
 // Shorten makes text Printable, and truncates it to 1024 bytes at a character boundary. "..." marks the cut.
 // An accept command is kept.
 func Shorten(text string) string { return ShortenTo(text, maxLength) }
+
+// maxWithOffer is the limit of a message in a status.
+const maxWithOffer = 8000
+
+// ShortenForStatus is like Shorten, but grows for a long sentence with an accept command, which needs all its subjects.
+func ShortenForStatus(text string) string {
+	var offer string
+	if start := strings.LastIndex(text, acceptCommand); start >= 0 {
+		offer = text[strings.LastIndex(text[:start], ". ")+1:]
+	}
+
+	return ShortenTo(text, min(max(maxLength, 2*len(offer)), maxWithOffer))
+}
 
 // ShortenTo is like Shorten with a custom byte limit, which must be at least 3 to fit the ellipsis.
 func ShortenTo(text string, limit int) string {
@@ -38,7 +52,7 @@ func ShortenTo(text string, limit int) string {
 // offerBeyond returns the last sentence with an accept command, if the limit would cut that command off. Nothing else
 // tells the user its ID. Of a sentence that needs more than three quarters of the limit, it returns the end.
 func offerBeyond(text string, limit int) string {
-	start := strings.LastIndex(text, "'clusterctl ichor accept ")
+	start := strings.LastIndex(text, acceptCommand)
 	if start < 0 {
 		return ""
 	}
