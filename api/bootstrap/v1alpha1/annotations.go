@@ -85,7 +85,7 @@ const AllowAnnotation = "bootstrap.ichor.maesh.dev/allow"
 const AcceptAnnotation = "bootstrap.ichor.maesh.dev/accept"
 
 // ClusterConfigAnnotation on a Cluster names the TalosClusterConfig that has last targeted it. While none does, Ichor
-// renders no config for the Cluster. Remove it to accept Talos' defaults.
+// renders no config for the Cluster. Do not edit it.
 const ClusterConfigAnnotation = "bootstrap.ichor.maesh.dev/cluster-config"
 
 // ValueAnnotationPrefix precedes the KEY of an annotation whose value patches can use as $(machine.values.KEY).

@@ -2,8 +2,8 @@
 
 package v1alpha1
 
-// ConsentsAnnotation on a Machine or a TalosControlPlane holds the one-time consents that are not used yet, as JSON. Do
-// not edit it.
+// ConsentsAnnotation on a Machine, a TalosControlPlane or a Cluster holds the one-time consents that are not used yet,
+// as JSON. Do not edit it.
 const ConsentsAnnotation = "controlplane.ichor.maesh.dev/consents"
 
 // The annotations with which earlier releases took a consent. Ichor moves them into ConsentsAnnotation.

@@ -2,9 +2,9 @@
 
 package v1alpha1
 
-// TakeOverAnnotation on a Cluster takes it over from another management cluster or from the up command. Its value is
-// the term from the message that names the holder. It has no effect once the cluster has changed hands. With the Cluster's UID
-// as its value, it lasts: this management cluster then manages the cluster whatever the workload cluster records.
+// TakeOverAnnotation on a Cluster is standing policy, with the Cluster's UID as its value. This management cluster then
+// manages the cluster, whichever holder the workload cluster records. To take a cluster over only once, accept the ID
+// in the message that names the holder.
 const TakeOverAnnotation = "controlplane.ichor.maesh.dev/take-over"
 
 // LineageAnnotation on a Cluster is the UID that the object first had. A moved or restored object keeps it, and so may

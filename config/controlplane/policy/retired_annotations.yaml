@@ -11,7 +11,7 @@ spec:
     - apiGroups: [cluster.x-k8s.io]
       apiVersions: ["*"]
       operations: [UPDATE]
-      resources: [machines]
+      resources: [clusters, machines]
     - apiGroups: [controlplane.ichor.maesh.dev]
       apiVersions: ["*"]
       operations: [UPDATE]
@@ -38,6 +38,12 @@ spec:
     message: >-
       the annotations overwrite-disks, accept-disks, erase-volumes, insist, etcd-lost and erase-former-members are retired.
       Run 'clusterctl ichor accept ID' with the ID from the message that asks
+    reason: Forbidden
+  - expression: >-
+      ['controlplane.ichor.maesh.dev/take-over'].all(key,
+      !object.metadata.?annotations[?key].orValue('').startsWith('term-') || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+    message: >-
+      a term in the annotation take-over is retired. Run 'clusterctl ichor accept ID' with the ID from the message that names the holder
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -34,6 +34,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/holder"
 )
 
@@ -174,6 +175,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 
 	resume(cluster)
 	r.arrivals.Delete(cluster.UID)
+	consents.Remove(cluster.Annotations, consents.TakeOver, consents.All)
 	delete(cluster.Annotations, controlplanev1.RestoredAnnotation)
 	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, record.Mark())
 

@@ -26,6 +26,8 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/holder"
+	"github.com/maesh-dev/ichor/test/framework/consenttest"
 )
 
 // otherRecord is in the format of the first release that had a holder.
@@ -103,6 +105,13 @@ func (m *management) annotate(name, value string) {
 	m.Expect(m.Client.Update(m.ctx, cluster)).To(Succeed())
 }
 
+// takeOver accepts what the paused Cluster offers, which must be the end of a term.
+func (m *management) takeOver(term string) {
+	message := m.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]
+	m.Expect(consenttest.ID(message)).To(Equal(holder.TakeOver(term).ID()))
+	m.annotate(controlplanev1.ConsentsAnnotation, consenttest.Accepting(message, "")[controlplanev1.ConsentsAnnotation])
+}
+
 // pauses reconciles twice, as the reconciler's own write would cause.
 func (m *management) pauses() bool {
 	for range 2 {
@@ -138,12 +147,15 @@ func TestRestoreReplacesTheHolderOfTheSnapshotOnce(t *testing.T) {
 	m.Expect(m.manages()).To(BeTrue())
 	m.Expect(newManagement(t, m.api, "other", nil).pauses()).To(BeTrue(), "the lost manager returns")
 
-	m.Expect(newManagement(t, m.api, "third", map[string]string{controlplanev1.TakeOverAnnotation: "term-2"}).manages()).To(BeTrue())
+	third := newManagement(t, m.api, "third", nil)
+	m.Expect(third.pauses()).To(BeTrue())
+	third.takeOver("term-2")
+	m.Expect(third.manages()).To(BeTrue())
 	m.Expect(m.pauses()).To(BeTrue())
 }
 
-// A manager pauses a Cluster whose record, stored in the workload cluster, names another holder. The take-over
-// annotation must work even while the record is unreachable. Its value names the holder's term that it ends, so it
+// A manager pauses a Cluster whose record, stored in the workload cluster, names another holder. A take-over
+// must work even while the record is unreachable. It is bound to the holder's term that it ends, so it
 // cannot overrule a later holder.
 func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	m := newHolder(t)
@@ -157,7 +169,7 @@ func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	m.Expect(alarm()).To(Equal(1.0))
 
 	// The user takes the cluster over during the outage, which clears the gauge.
-	m.annotate(controlplanev1.TakeOverAnnotation, "term-1")
+	m.takeOver("term-1")
 	m.Expect(m.manages()).To(BeTrue())
 	m.Expect(alarm()).To(BeZero())
 
@@ -167,12 +179,44 @@ func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	// The previous holder now pauses, until the user hands the cluster back to it.
 	other := newManagement(t, m.api, "other", nil)
 	m.Expect(other.pauses()).To(BeTrue())
-	other.annotate(controlplanev1.TakeOverAnnotation, "term-2")
+	other.takeOver("term-2")
 	m.Expect(other.manages()).To(BeTrue())
 	m.Expect(m.pauses()).To(BeTrue())
 
 	m.api.down = true
 	m.Expect(m.pauses()).To(BeTrue(), "an outage does not revive the earlier take-over")
+}
+
+// The record's term starts again if its Secret is replaced, so a take-over must end with its use. That includes the
+// annotation with a term, which an earlier release may have stored.
+func TestTakeOverCountsOnce(t *testing.T) {
+	for name, give := range map[string]func(*management){
+		"a consent":     func(m *management) { m.takeOver("term-1") },
+		"a stored term": func(m *management) { m.annotate(controlplanev1.TakeOverAnnotation, "term-1") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newHolder(t)
+			m.store(otherRecord)
+			m.Expect(m.pauses()).To(BeTrue())
+
+			give(m)
+			m.Expect(m.manages()).To(BeTrue())
+
+			m.store(otherRecord)
+			m.Expect(m.pauses()).To(BeTrue())
+		})
+	}
+}
+
+func TestTakeOverDoesNotEndALaterTerm(t *testing.T) {
+	m := newHolder(t)
+	m.store(otherRecord)
+	m.Expect(m.pauses()).To(BeTrue())
+
+	m.takeOver("term-1")
+	m.store(`{"id":"third","lineage":"third","earlier":["other"]}`)
+	m.Expect(m.pauses()).To(BeTrue())
+	m.Expect(m.lost()).To(BeTrue())
 }
 
 // A manager pauses a Cluster whose record names another holder. Once the user sets the take-over annotation, it manages
@@ -237,6 +281,6 @@ func TestNameOfTheHolderStaysText(t *testing.T) {
 	m.Expect(m.pauses()).To(BeTrue())
 
 	refusal := m.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]
-	m.Expect(refusal).To(MatchRegexp(`take-over=term-1 .* Unverified name [^"]*"a_\.__b_ _c _d_ _e_ __ _f+"$`))
+	m.Expect(refusal).To(MatchRegexp(`term-1 .*accept take-over-.* Unverified name [^"]*"a_\.__b_ _c _d_ _e_ __ _f+"$`))
 	m.Expect(len(refusal)).To(BeNumerically("<", 1024), "the limit of an event and of the plan")
 }

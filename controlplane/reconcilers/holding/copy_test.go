@@ -62,7 +62,7 @@ func TestLiveHolderObjectsToItsCopyOnce(t *testing.T) {
 	m.setPaused(true)
 	m.Expect(copied.managesAfter(time.Hour)).To(BeFalse(), "the objection lasts")
 
-	copied.annotate(controlplanev1.TakeOverAnnotation, "term-1")
+	copied.takeOver("term-1")
 	m.Expect(copied.manages()).To(BeTrue())
 }
 
@@ -72,7 +72,7 @@ func TestLiveHolderObjectsToItsCopyOnce(t *testing.T) {
 func TestCopySucceedsAHolderThatCouldHaveObjected(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.Expect(copied.managesAfter(2 * time.Minute)).To(BeFalse())
-	m.Expect(copied.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]).To(MatchRegexp("for 3m0s .*take-over=term-1"))
+	m.Expect(copied.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]).To(MatchRegexp("for 3m0s .*term-1 .*accept take-over-"))
 
 	m.api.down = true
 	m.Expect(copied.managesAfter(time.Hour)).To(BeFalse())
@@ -119,7 +119,7 @@ func TestPausedHolderObjectsToADrill(t *testing.T) {
 }
 
 // While the workload API is down, a copy of the holder's Cluster cannot tell whether the holder (m) is still running.
-// The copy pauses and m continues, until the user sets the take-over annotation on the copy.
+// The copy pauses and m continues, until the user accepts a take-over by the copy.
 func TestCopyThatCannotReachTheClusterNeedsATakeOver(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.api.down = true
@@ -128,7 +128,7 @@ func TestCopyThatCannotReachTheClusterNeedsATakeOver(t *testing.T) {
 	m.Expect(copied.pauses()).To(BeTrue())
 	m.Expect(m.manages()).To(BeTrue())
 
-	copied.annotate(controlplanev1.TakeOverAnnotation, "term-1")
+	copied.takeOver("term-1")
 	m.Expect(copied.manages()).To(BeTrue())
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package talosconsent delivers each TalosConsent into the record of the Machine or the TalosControlPlane that asks for
-// it, and keeps those records tidy. Whatever has asked reads only the record, and removes what it has used.
+// Package talosconsent delivers each TalosConsent into the record of the Machine, TalosControlPlane or Cluster that asks
+// for it, and keeps those records tidy. Whatever has asked reads only the record, and removes what it has used.
 package talosconsent
 
 import (
@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -24,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/offers"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/storageguard"
@@ -77,7 +79,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		Complete(r)
 }
 
-// Reconcile handles the consents of one Cluster. While that is paused, they all stay as they are.
+// Reconcile handles the consents of one Cluster. While that is paused, all but a take-over stay as they are.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	pending, err := r.pending(ctx, request.NamespacedName)
 	if err != nil {
@@ -98,16 +100,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, err
 	}
 
-	if annotations.IsPaused(cluster, tcp) {
-		r.unoffered.Delete(request.NamespacedName)
+	due := xslices.Filter(pending, func(consent controlplanev1.TalosConsent) bool { return !offers.Deferred(cluster, tcp, consent.Spec.ID) })
+	unoffered, deliveryErr := r.deliverAll(ctx, cluster, tcp, due)
+	rejectionErr := r.rejectOverdue(ctx, request.NamespacedName, unoffered)
 
-		return next(pending, false), nil
+	if annotations.IsPaused(cluster, tcp) {
+		return retry.OnConflict(next(pending, false), errors.Join(deliveryErr, rejectionErr))
 	}
 
-	unoffered, deliveryErr := r.deliverAll(ctx, cluster, tcp, pending)
 	hasRecords, tidyErr := r.tidyAll(ctx, cluster, tcp)
 
-	return retry.OnConflict(next(unoffered, hasRecords), errors.Join(deliveryErr, tidyErr, r.rejectOverdue(ctx, request.NamespacedName, unoffered)))
+	return retry.OnConflict(next(unoffered, hasRecords), errors.Join(deliveryErr, tidyErr, rejectionErr))
 }
 
 func (r *Reconciler) pending(ctx context.Context, cluster client.ObjectKey) ([]controlplanev1.TalosConsent, error) {

@@ -5,6 +5,7 @@ package talosconsent_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"testing"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/adapter/offers"
 	"github.com/maesh-dev/ichor/internal/core/consents"
+	"github.com/maesh-dev/ichor/internal/core/holder"
 )
 
 var loss = consents.Question{Kind: consents.DataLoss, Machine: "w1", Subjects: []string{"pv-a"}}
@@ -254,4 +256,53 @@ func TestUnusedConsentOfAnIdleMachineExpires(t *testing.T) {
 			f.Expect(f.history()).To(HaveExactElements(HaveField("Cause", "the question of the up command")))
 		})
 	}
+}
+
+func TestOnlyATakeOverIsDeliveredWhileIchorHasPausedTheCluster(t *testing.T) {
+	f := newFixture(t)
+	takeOver := holder.TakeOver("term-1")
+
+	f.edit(f.cluster, func() {
+		f.cluster.Spec.Paused = new(true)
+		f.cluster.Annotations = map[string]string{controlplanev1.HeldElsewhereAnnotation: holder.Record{}.Refusal(f.cluster)}
+	})
+	f.accept(loss.ID())
+	f.accept(takeOver.ID())
+	f.accept(holder.TakeOver("term-2").ID())
+	f.reconcileAfter(0)
+	f.reconcileAfter(time.Hour)
+
+	f.Expect(f.recordOf(f.cluster)).To(ConsistOf(HaveField("ID", takeOver.ID())))
+	f.Expect(f.history()).To(ConsistOf(HaveField("RequestedBy", "admin")))
+	f.Expect(f.recorder.Events).To(Receive(HavePrefix("Warning ConsentRejected")))
+	f.Expect(f.pending()).To(ConsistOf(HaveField("Spec.ID", loss.ID())))
+	f.Expect(f.recordOf(f.machine)).To(BeEmpty())
+}
+
+func TestTakeOverWaitsDuringAnotherPause(t *testing.T) {
+	f := newFixture(t)
+
+	f.edit(f.cluster, func() { f.cluster.Spec.Paused = new(true) })
+	f.edit(f.tcp, func() { f.tcp.Status.Plan.Message = holder.Record{}.Refusal(f.cluster) })
+	f.accept(holder.TakeOver("term-1").ID())
+	f.reconcileAfter(0)
+
+	f.Expect(f.recordOf(f.cluster)).To(BeEmpty())
+	f.Expect(f.pending()).To(HaveLen(1))
+}
+
+func TestStoredTermIsConvertedAndAStoredUIDStays(t *testing.T) {
+	f := newFixture(t)
+	lasting := map[string]string{controlplanev1.TakeOverAnnotation: "0b5e6f0c-uid"}
+
+	f.edit(f.cluster, func() { f.cluster.Annotations = maps.Clone(lasting) })
+	f.reconcileAfter(0)
+	f.Expect(f.recordOf(f.cluster)).To(BeEmpty())
+	f.Expect(f.cluster.Annotations).To(Equal(lasting))
+
+	f.edit(f.cluster, func() { f.cluster.Annotations[controlplanev1.TakeOverAnnotation] = "term-2" })
+	f.reconcileAfter(0)
+	f.Expect(f.recordOf(f.cluster).Covers(holder.TakeOver("term-2"))).To(BeTrue())
+	f.Expect(f.cluster.Annotations).NotTo(HaveKey(controlplanev1.TakeOverAnnotation))
+	f.Expect(f.history()).To(ConsistOf(HaveField("Description", "take-over term-2")))
 }

@@ -69,7 +69,10 @@ func (r *Reconciler) record(ctx context.Context, cluster *clusterv1.Cluster, tcp
 ) error {
 	var object client.Object = tcp
 
-	if offer.Machine != "" {
+	switch {
+	case offer.Entry.Kind == consents.TakeOver:
+		object = cluster
+	case offer.Machine != "":
 		object = &clusterv1.Machine{}
 		if err := r.Client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: offer.Machine}, object); err != nil {
 			return fmt.Errorf("read Machine %s: %w", offer.Machine, err)
@@ -89,7 +92,7 @@ func (r *Reconciler) record(ctx context.Context, cluster *clusterv1.Cluster, tcp
 	return r.Client.Patch(ctx, changed, objects.IfUnchanged(object))
 }
 
-// historyEntry describes a consent that concerns a Machine or a TalosControlPlane.
+// historyEntry describes a consent that concerns a Machine, a TalosControlPlane or a Cluster.
 func historyEntry(object client.Object, id string, given time.Time, description string) controlplanev1.HistoryEntry {
 	entry := controlplanev1.HistoryEntry{ID: id, Kind: historyKind, Description: description, StartTime: metav1.NewTime(given), Result: "Accepted"}
 

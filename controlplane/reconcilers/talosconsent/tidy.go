@@ -35,6 +35,11 @@ func hasConsents(object client.Object) bool {
 func (r *Reconciler) tidyAll(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (hasRecords bool, _ error) {
 	machines, err := objects.Machines(ctx, r.Client, client.ObjectKeyFromObject(cluster))
 
+	if hasConsents(cluster) {
+		hasRecords = true
+		err = errors.Join(err, r.tidy(ctx, cluster, cluster, &clusterv1.Cluster{}))
+	}
+
 	if hasConsents(tcp) {
 		hasRecords = true
 		err = errors.Join(err, r.tidy(ctx, cluster, tcp, &controlplanev1.TalosControlPlane{}))
@@ -89,7 +94,7 @@ func (r *Reconciler) tidy(ctx context.Context, cluster *clusterv1.Cluster, cache
 	return r.Client.Patch(ctx, changed, objects.IfUnchanged(live))
 }
 
-// mayExpire is true for a Machine whose consents are not in use. Those of a control plane end with their questions.
+// mayExpire is true for a Machine whose consents are not in use. Those of other objects end with their questions.
 func mayExpire(object client.Object) bool {
 	machine, isMachine := object.(*clusterv1.Machine)
 

@@ -322,6 +322,7 @@ func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 		Adopted:         metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.AdoptedAnnotation),
 		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
 		HeldForRestore:  controlplane.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
+		RestoreProgress: tcp.Annotations[controlplanev1.EtcdRestoreAnnotation],
 		SecondCluster:   tcp.Annotations[controlplanev1.SecondClusterAnnotation],
 		Activated:       tcp.NodeOperationsEnabled(),
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -19,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/history"
 	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/former"
+	"github.com/maesh-dev/ichor/internal/core/holder"
 )
 
 // Find returns the offer of an ID, and whether the Cluster makes that now.
@@ -34,7 +36,8 @@ func Find(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster,
 	}
 
 	members, _ := former.Read(tcp.Annotations) // Its reconciler reports an invalid list.
-	messages := slices.Concat([]string{plan.Message, tcp.Status.Plan.Message}, messagesOf(tcp.Status.Conditions), members.Offers())
+	heldElsewhere := cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
+	messages := slices.Concat([]string{plan.Message, tcp.Status.Plan.Message, heldElsewhere}, messagesOf(tcp.Status.Conditions), members.Offers())
 
 	for i := range plan.Nodes {
 		messages = append(messages, plan.Nodes[i].Message)
@@ -54,6 +57,14 @@ func Find(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster,
 
 func messagesOf(conditions []metav1.Condition) []string {
 	return xslices.Map(conditions, func(condition metav1.Condition) string { return condition.Message })
+}
+
+// Deferred reports whether a pause keeps the consent with an ID from being delivered. A take-over is the way out of
+// Ichor's own pause, so that one does not defer it.
+func Deferred(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, id string) bool {
+	endsPause := holder.PausedByIchor(cluster) && consents.KindOf(id) == consents.TakeOver
+
+	return annotations.IsPaused(cluster, tcp) && !endsPause
 }
 
 // NewConsent returns the TalosConsent that accepts an ID. The Cluster owns it, so that clusterctl move takes it along.

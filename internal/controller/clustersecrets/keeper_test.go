@@ -184,6 +184,25 @@ func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 	})
 }
 
+// A new Cluster gets the keys that were kept for an earlier one by the steps in the error.
+func TestKeptBundleIsReusedThroughACopyInSecretsRef(t *testing.T) {
+	d := newKeeperFixture(t, nil)
+	kept := d.bundle(func(secret *corev1.Secret) { secrets.Keep(secret, clusterNamed("c", "uid-before")) })
+
+	_, err := d.keep()
+	d.fault(err, bootstrapv1.SecretsBundleMismatchReason, "was kept for the etcd snapshots", "spec.secretsRef", "kubectl delete secret")
+
+	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c"}}
+	config.Spec.ClusterName = "c"
+	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "saved"}
+
+	d.Expect(d.client.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "saved"}, Data: kept.Data})).To(Succeed())
+	d.Expect(d.client.Delete(t.Context(), kept)).To(Succeed())
+	d.Expect(d.keeper.Create(t.Context(), clusterC(), config, version.Newest())).Error().NotTo(HaveOccurred())
+	d.Expect(d.keep()).Error().NotTo(HaveOccurred())
+	d.Expect(d.secret("c-talos").Data).To(Equal(kept.Data))
+}
+
 // A new bundle would lock Ichor out of the existing nodes. So a missing bundle is created only if no machine has
 // bootstrap data and the Cluster is not initialized. Otherwise the error names what uses it (want), and nothing is
 // written.

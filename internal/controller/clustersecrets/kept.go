@@ -51,6 +51,7 @@ func keptError(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
 	}
 
 	return fmt.Errorf("secret %s: was kept for the %s of an earlier Cluster %s, and is not reused unasked. To bring that cluster back, %s. "+
-		"To start an empty one instead, save the Secret, without which they are useless, and run in the management cluster: '%s'",
+		"To start an empty one instead, save the Secret, without which they are useless, name a copy in spec.secretsRef of the TalosClusterConfig "+
+		"if you want the same keys, and run in the management cluster: '%s'",
 		secret.Name, purpose, cluster.Name, remedy, prose.ShellWords(append([]string{"kubectl", "delete", "secret", "-n", cluster.Namespace}, secrets.LastingNames(cluster.Name)...)...))
 }

@@ -55,6 +55,15 @@ func Find(id string, messages, machines []string) (Offer, bool) {
 	return Offer{}, false
 }
 
+// KindOf returns the kind of an ID, or "" if that is malformed.
+func KindOf(id string) Kind {
+	if parts := idFormat.FindStringSubmatch(id); parts != nil {
+		return Kind(parts[1])
+	}
+
+	return ""
+}
+
 // listedSubjects returns the List in a message with which the question has the ID, or nil. No other text can pass.
 func listedSubjects(q Question, id, message string) []string {
 	for _, list := range listFormat.FindAllStringSubmatch(message, -1) {

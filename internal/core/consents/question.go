@@ -56,7 +56,13 @@ const (
 
 	// ServedElsewhere declares that the API server that has responded at an endpoint is permanently gone.
 	ServedElsewhere Kind = "served-elsewhere"
+
+	// CancelRestore ends an unfinished etcd restore at the step that it has reached.
+	CancelRestore Kind = "cancel-restore"
 )
+
+// TakeOver ends the term of the manager that holds the cluster. It is the only kind that the Cluster records.
+const TakeOver Kind = "take-over"
 
 // listsSubjects is true for the kinds whose question changes or vanishes before the consent is used up. Their Entry
 // therefore has the subjects, which are their only facts, and their message must include the List.

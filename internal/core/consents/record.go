@@ -33,7 +33,7 @@ type Entry struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
-// Record holds the unused consents of a Machine or a control plane.
+// Record holds the unused consents of a Machine, a control plane or a Cluster.
 type Record []Entry
 
 // stored is the value of ConsentsAnnotation.

@@ -32,6 +32,11 @@ func RetiredIn(annotations map[string]string) (found []Retired) {
 		}
 	}
 
+	// With a UID instead of a term, this annotation is standing policy.
+	if value := annotations[controlplanev1.TakeOverAnnotation]; strings.HasPrefix(value, "term-") {
+		found = append(found, Retired{Key: controlplanev1.TakeOverAnnotation, Value: value, Kind: TakeOver})
+	}
+
 	return found
 }
 

@@ -125,8 +125,8 @@ func callBootstrap(p *planner, record BootstrapRecord, inBothCopies bool) *Decis
 
 	if p.ControlPlane.Restoring {
 		return wait(controlplanev1.PlanWaitingForRestoreReason,
-			"Waiting for clusterctl ichor etcd restore to upload the snapshot to Machine %s. To bootstrap an empty etcd instead, remove annotation %s from TalosControlPlane %s",
-			m.Name, controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
+			"Waiting for clusterctl ichor etcd restore to upload the snapshot to Machine %s. To cancel the restore and bootstrap an empty etcd instead, run %s",
+			m.Name, p.ControlPlane.restoreCanceled().Command())
 	}
 
 	if !m.BootstrapCalled.IsZero() {

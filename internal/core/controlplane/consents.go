@@ -27,14 +27,24 @@ func (c *ControlPlane) serverGone() consents.Question {
 	return consents.Question{Kind: consents.ServedElsewhere, Subjects: []string{c.ServedEndpoint}}
 }
 
+// restoreCanceled asks whether to end the restore at its current step. The steps put different things at stake.
+func (c *ControlPlane) restoreCanceled() consents.Question {
+	return consents.Question{Kind: consents.CancelRestore, Facts: []string{c.RestoreProgress}}
+}
+
 // SpendConsents updates the annotations of the control plane. It forgets an API server that the user has declared gone,
-// and removes the consent to lose etcd once another has served.
+// ends a canceled restore, and removes the consent to lose etcd once another has served.
 func (c *ControlPlane) SpendConsents(annotations map[string]string) {
 	if consents.Read(annotations).Covers(c.serverGone()) {
 		delete(annotations, controlplanev1.ServedElsewhereAnnotation)
 	}
 
+	if consents.Read(annotations).Covers(c.restoreCanceled()) {
+		delete(annotations, controlplanev1.EtcdRestoreAnnotation)
+	}
+
 	consents.Remove(annotations, consents.ServedElsewhere, consents.All)
+	consents.Remove(annotations, consents.CancelRestore, consents.All)
 
 	// LoseEtcd has discarded the records of the lost etcd. A restore reads its own entry until it ends.
 	if c.Bootstrap.Record.Done && c.BundleBootstrap.Record.Done && !c.Restoring {

@@ -62,3 +62,36 @@ func TestConsentForgetsOnlyTheAPIServerThatWasShown(t *testing.T) {
 		})
 	}
 }
+
+func TestConsentCancelsOnlyTheStepOfTheRestoreThatWasShown(t *testing.T) {
+	t.Parallel()
+
+	hold := controlplane.RestoreHold("sum")
+
+	for name, test := range map[string]struct{ shown, current, stake string }{
+		"the deletion":     {hold, hold, "the remaining Machines"},
+		"the upload":       {"sum", "sum", "an empty etcd"},
+		"a later step":     {hold, "sum", "the remaining Machines"},
+		"another snapshot": {"sum", "other", "an empty etcd"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := edited(healthyReplicas(1), withoutEtcdDataOrRecord, bootstrapPendingOnCP01)
+			s.ControlPlane.Restoring = true
+			s.ControlPlane.HeldForRestore = controlplane.IsRestoreHold(test.shown)
+			s.ControlPlane.RestoreProgress = test.shown
+
+			message := controlplane.Plan(s).Message
+			g.Expect(message).To(And(ContainSubstring(test.stake), ContainSubstring("accept cancel-restore-")))
+
+			annotations := consenttest.Accepting(message, "")
+			annotations[controlplanev1.EtcdRestoreAnnotation] = test.current
+			s.ControlPlane.RestoreProgress = test.current
+			s.ControlPlane.SpendConsents(annotations)
+
+			_, continues := annotations[controlplanev1.EtcdRestoreAnnotation]
+			g.Expect(continues).To(Equal(test.shown != test.current))
+			g.Expect(consents.Read(annotations)).To(BeEmpty())
+		})
+	}
+}

@@ -35,8 +35,8 @@ func restoreHold(p *planner) *Decision {
 
 	return wait(controlplanev1.PlanHeldForRestoreReason,
 		"Waiting for clusterctl ichor etcd restore to delete the control-plane Machines. If it was interrupted, run it again. "+
-			"To cancel the restore, remove annotation %s from TalosControlPlane %s",
-		controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
+			"To cancel the restore and continue with the remaining Machines, if they have quorum, run %s",
+		p.ControlPlane.restoreCanceled().Command())
 }
 
 // waitForOneCluster blocks every action while a second cluster has recently responded in place of this one.

@@ -90,6 +90,9 @@ type ControlPlane struct {
 	// HeldForRestore is true while that command deletes the Machines.
 	HeldForRestore bool
 
+	// RestoreProgress identifies the snapshot and the step of that command, or is empty.
+	RestoreProgress string
+
 	// SecondCluster says what serves other data than the members, or is empty.
 	SecondCluster string
 

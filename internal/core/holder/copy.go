@@ -74,18 +74,22 @@ func WasRefused(cluster *clusterv1.Cluster) bool {
 	return PausedByIchor(cluster) && !IsWaitingCopy(cluster)
 }
 
-// EndsLastKnownTerm reports whether the take-over annotation names the term of the last holder that the Cluster knew.
+// EndsLastKnownTerm reports whether the user has accepted a take-over from the last holder that the Cluster knew.
 func EndsLastKnownTerm(cluster *clusterv1.Cluster) bool {
 	_, marked := LastKnown(cluster)
 	term := cmp.Or(cluster.Annotations[controlplanev1.HeldTermAnnotation], marked)
 
-	return term != "" && cluster.Annotations[controlplanev1.TakeOverAnnotation] == term
+	return term != "" && mayEnd(cluster, term)
 }
 
 // AdmitsCluster reports whether the manager of a Cluster may act as the holder.
 func (r Record) AdmitsCluster(cluster *clusterv1.Cluster) bool {
 	self := ManagerOf(cluster, "")
-	takeOver := cluster.Annotations[controlplanev1.TakeOverAnnotation]
+
+	var takeOver string
+	if mayEnd(cluster, r.Term()) {
+		takeOver = r.Term()
+	}
 
 	if WasRefused(cluster) {
 		return r.Readmits(self, takeOver)

@@ -16,6 +16,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -73,7 +74,7 @@ func ManagerOf(cluster *clusterv1.Cluster, name string) Manager {
 	return Manager{ID: string(cluster.UID), Lineage: cmp.Or(cluster.Annotations[controlplanev1.LineageAnnotation], string(cluster.UID)), Name: name}
 }
 
-// Term returns the name of the current holder's tenure, such as "term-2". The user names it to take the cluster over.
+// Term returns the name of the current holder's tenure, such as "term-2". A take-over ends only that one.
 func (r Record) Term() string { return "term-" + strconv.Itoa(len(r.Earlier)+1) }
 
 // Admits reports whether a manager is the holder, or may become it at once. takeOver is the term that the user has asked to end.
@@ -116,10 +117,19 @@ func (r Record) Refusal(cluster *clusterv1.Cluster) string {
 		howToTakeOver(cluster, r.Term()), r.Name)
 }
 
+// TakeOver asks whether to end a holder's term.
+func TakeOver(term string) consents.Question {
+	return consents.Question{Kind: consents.TakeOver, Subjects: []string{term}}
+}
+
+// mayEnd reports whether the user has accepted to take the cluster over from the holder of a term.
+func mayEnd(cluster *clusterv1.Cluster, term string) bool {
+	return consents.Read(cluster.Annotations).Covers(TakeOver(term))
+}
+
 func howToTakeOver(cluster *clusterv1.Cluster, term string) string {
-	return fmt.Sprintf("To manage it here instead, run in this management cluster: %s (if no other manager exists, use the value %s, which lasts)",
-		prose.ShellWords("kubectl", "annotate", "--overwrite", "--field-manager=ichor", "-n", cluster.Namespace, "clusters.cluster.x-k8s.io", cluster.Name,
-			controlplanev1.TakeOverAnnotation+"="+term), cluster.UID)
+	return fmt.Sprintf("To end the holder's %s and manage the cluster here instead, run %s (if no other manager exists, you can annotate the Cluster with %s=%s, which lasts)",
+		term, prose.ForCluster(TakeOver(term).Command(), cluster.Namespace, cluster.Name), controlplanev1.TakeOverAnnotation, cluster.UID)
 }
 
 const maxNameLength = 256

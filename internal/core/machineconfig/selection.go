@@ -18,7 +18,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -81,8 +80,7 @@ func LostClusterConfig(cluster *clusterv1.Cluster, current *bootstrapv1.TalosClu
 		Reason: ReasonMissingClusterConfig,
 		Source: Source{Layer: LayerSystem, Kind: KindCluster, Name: cluster.Name},
 		Err: fmt.Errorf("its TalosClusterConfig %s is gone or no longer selects it, so no node is changed or created; restore that, or to give "+
-			"the nodes Talos' defaults, run in the management cluster: %s",
-			name, prose.ShellWords("kubectl", "annotate", "-n", cluster.Namespace, "clusters.cluster.x-k8s.io", cluster.Name, bootstrapv1.ClusterConfigAnnotation+"-")),
+			"the nodes Talos' defaults, create a TalosClusterConfig whose spec has only clusterName: %s", name, cluster.Name),
 	}
 }
 

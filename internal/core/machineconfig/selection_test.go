@@ -133,7 +133,7 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 		"of another cluster":                  {configs: []bootstrapv1.TalosClusterConfig{config("a", namespace, "c2", nil), config("b", namespace, "", map[string]string{"site": "x"})}},
 		"of another namespace":                {configs: []bootstrapv1.TalosClusterConfig{config("a", "other", "c1", nil), config("b", "other", "", lab)}},
 		"one of this and one of that cluster": {configs: []bootstrapv1.TalosClusterConfig{config("a", namespace, "c2", nil), config("b", namespace, "c1", nil)}, want: "b"},
-		"it was pruned":                       {had: true, reason: machineconfig.ReasonMissingClusterConfig, tells: []string{"TalosClusterConfig old", "kubectl annotate"}},
+		"it was pruned":                       {had: true, reason: machineconfig.ReasonMissingClusterConfig, tells: []string{"TalosClusterConfig old", "only clusterName: c1"}},
 		"it was renamed":                      {had: true, configs: []bootstrapv1.TalosClusterConfig{config("a", namespace, "c1", nil)}, want: "a"},
 		"two": {
 			configs: []bootstrapv1.TalosClusterConfig{config("b", namespace, "c1", nil), config("a", namespace, "", lab)},

@@ -32,8 +32,6 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "RotateTalosCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "RotateKubernetesCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "TakeOverAnnotation", "Cluster"},
-	{"bootstrap", "ClusterConfigAnnotation", "Cluster"},
-	{"bootstrap", "KeptForAnnotation", "Secret"},
 	{"controlplane", "InPlaceUpdatesLabel", "Namespace, as a label"},
 	{"controlplane", "LockLabel", "Machine, as a label"},
 	{"controlplane", "DropExtensionAnnotation", "Machine template"},

@@ -151,3 +151,20 @@ func TestRetiredAnnotationIsRejectedWithItsReplacement(t *testing.T) {
 		})
 	}
 }
+
+func TestTakeOverAnnotationAcceptsAUIDButNoNewTerm(t *testing.T) {
+	g := NewWithT(t)
+	ctx := t.Context()
+	key := control.group + "/take-over"
+	set := func(value string) client.Patch { return patchJSON(`{"metadata":{"annotations":{%q:%q}}}`, key, value) }
+
+	cluster := &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{Paused: new(true)}}
+	cluster.Namespace = "default"
+	cluster.Name = "take-over"
+	cluster.Annotations = map[string]string{key: "term-1"}
+	create(t, cluster)
+
+	g.Eventually(admin.Patch, "1m", "100ms").WithArguments(ctx, cluster, set("term-2"), client.DryRunAll).Should(MatchError(ContainSubstring("accept ID")))
+	g.Expect(admin.Patch(ctx, cluster, patchJSON(`{"metadata":{"labels":{"other":""}}}`))).To(Succeed())
+	g.Expect(admin.Patch(ctx, cluster, set(string(cluster.UID)))).To(Succeed())
+}

@@ -24,6 +24,5 @@ func TestDocumentedRequestsAreNotKeptInAReplacement(t *testing.T) {
 		}
 	}
 
-	NewWithT(t).Expect(kept).To(ConsistOf(
-		"cluster-config", "kept-for", "last-known-node", "node-operations", "survivor"))
+	NewWithT(t).Expect(kept).To(ConsistOf("last-known-node", "node-operations", "survivor"))
 }

@@ -4,6 +4,7 @@ package controlplane_test
 
 import (
 	"slices"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +14,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/consents"
+	"github.com/maesh-dev/ichor/internal/core/holder"
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -69,7 +72,7 @@ func (s *scenario) restore(to *stage.Stage, objects backup) {
 
 	for _, object := range objects {
 		if object.GetKind() == clusterv1.ClusterKind {
-			s.Expect(unstructured.SetNestedField(object.Object, "term-1", "metadata", "annotations", controlplanev1.TakeOverAnnotation)).To(Succeed())
+			consents.Add(&object, consents.Entry{Kind: consents.TakeOver, ID: holder.TakeOver("term-1").ID()}, time.Now())
 		}
 	}
 

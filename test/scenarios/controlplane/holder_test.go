@@ -30,7 +30,7 @@ func TestManagerThatHasLostItsClusterChangesNoNodeUntilItTakesOver(t *testing.T)
 	s.awaitPause()
 
 	plan, _ := s.Ichor("plan")
-	s.Expect(plan).To(And(ContainSubstring(`in the workload cluster: "the restored copy"`), ContainSubstring(controlplanev1.TakeOverAnnotation+"=term-2")))
+	s.Expect(plan).To(And(ContainSubstring(`in the workload cluster: "the restored copy"`), ContainSubstring("accept "+holder.TakeOver("term-2").ID())))
 	s.Expect(node.CallCount("ApplyConfiguration")).To(Equal(applied))
 
 	s.takeOver()
@@ -65,8 +65,8 @@ func (s *scenario) awaitPause() {
 }
 
 func (s *scenario) takeOver() {
-	cluster := &clusterv1.Cluster{}
-	s.Annotate(cluster, play.Cluster, controlplanev1.TakeOverAnnotation, "term-2")
+	cluster := play.Get(s, play.Cluster, &clusterv1.Cluster{})
+	s.Accept(s.ControlPlane().Status.Plan.Message)
 	s.AwaitCondition(&clusterv1.Cluster{}, play.Cluster, clusterv1.PausedCondition, metav1.ConditionFalse)
 	s.Expect(s.holding(s).ID).To(BeEquivalentTo(cluster.UID))
 }

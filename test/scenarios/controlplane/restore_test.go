@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
@@ -150,4 +151,19 @@ func TestPrintedCommandsRestoreTheSurvivorOfALostQuorum(t *testing.T) {
 	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(last), last) }).Should(Succeed())
 	s.Settled(1)
 	s.DeleteCluster()
+}
+
+// A restore is interrupted before it has deleted a Machine. The user cancels it with the command in the plan, and the
+// control plane continues with its Machine.
+func TestInterruptedRestoreIsCanceledWithAConsent(t *testing.T) {
+	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
+	before := names(s.Settled(1))
+
+	s.Annotate(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.EtcdRestoreAnnotation, controlplane.RestoreHold("sum"))
+	s.Plans(controlplanev1.PlanHeldForRestoreReason, "accept cancel-restore-")
+	s.Accept(s.ControlPlane().Status.Plan.Message)
+
+	s.Eventually(s.ControlPlane).Should(HaveField("Annotations", Not(Or(
+		HaveKey(controlplanev1.EtcdRestoreAnnotation), HaveKey(controlplanev1.ConsentsAnnotation), HaveKey(controlplanev1.FormerMembersAnnotation)))))
+	s.Expect(names(s.Settled(1))).To(Equal(before))
 }

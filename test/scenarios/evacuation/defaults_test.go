@@ -200,8 +200,8 @@ func TestLonghornIsProtectedBeforeNodeOperationsAreActivated(t *testing.T) {
 }
 
 // A typo in a label makes the TalosClusterConfig stop selecting its Cluster. Falling back to the defaults would
-// reconfigure the nodes, so Ichor changes no node and creates no control-plane Machine. Removing the annotation that
-// the message names accepts the defaults.
+// reconfigure the nodes, so Ichor changes no node and creates no control-plane Machine. A TalosClusterConfig without
+// settings accepts the defaults.
 func TestClusterThatItsConfigNoLongerSelectsWaitsUntilTheDefaultsAreAccepted(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -218,7 +218,7 @@ func TestClusterThatItsConfigNoLongerSelectsWaitsUntilTheDefaultsAreAccepted(t *
 	e.Settled(1)
 	before := e.nodeStates(cp...)
 
-	remedy := fmt.Sprintf("kubectl annotate -n %s clusters.cluster.x-k8s.io c %s-", e.Namespace, bootstrapv1.ClusterConfigAnnotation)
+	remedy := "create a TalosClusterConfig whose spec has only clusterName: " + cluster
 
 	e.Patch(labeled, cluster, func() { labeled.Labels["site"] = "lba" })
 	e.Plans(controlplanev1.ConfigInvalidReason, remedy)
@@ -233,7 +233,10 @@ func TestClusterThatItsConfigNoLongerSelectsWaitsUntilTheDefaultsAreAccepted(t *
 
 	e.Patch(tcp, "cp", func() { tcp.Spec.Replicas = new(int32(1)) })
 	e.Plans(controlplanev1.ConfigInvalidReason)
-	e.Patch(labeled, cluster, func() { delete(labeled.Annotations, bootstrapv1.ClusterConfigAnnotation) })
+
+	defaults := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, Name: "defaults"}}
+	defaults.Spec.ClusterName = cluster
+	e.Expect(e.Client.Create(e.Ctx, defaults)).To(Succeed())
 	e.Eventually(func() map[string]string { return e.nodeStates(cp...) }).ShouldNot(Equal(before))
 	e.condition(&bootstrapv1.TalosConfig{}, "w", bootstrapv1.TalosConfigConfigRenderedCondition, "(True|False ConfigContractUnknown)")
 }

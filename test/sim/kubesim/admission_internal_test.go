@@ -17,7 +17,11 @@ import (
 
 // These shipped policies need the authorizer and optional fields, as the API server has them.
 func TestShippedPoliciesOnMetadataHaveTheVerdictsOfTheAPIServer(t *testing.T) {
-	const reboot = "{annotations: {controlplane.ichor.maesh.dev/reboot: a}}"
+	const (
+		reboot = "{annotations: {controlplane.ichor.maesh.dev/reboot: a}}"
+		term   = "{annotations: {controlplane.ichor.maesh.dev/take-over: term-1}}"
+		uid    = "{annotations: {controlplane.ichor.maesh.dev/take-over: 0b5e6f0c}}"
+	)
 
 	for name, test := range map[string]struct {
 		policy, before, after string
@@ -26,6 +30,9 @@ func TestShippedPoliciesOnMetadataHaveTheVerdictsOfTheAPIServer(t *testing.T) {
 		"no annotations":             {policy: "retired_annotations", before: "{}", after: "{}", allowed: true},
 		"a stored one":               {policy: "retired_annotations", before: reboot, after: reboot, allowed: true},
 		"a new one":                  {policy: "retired_annotations", before: "{}", after: reboot},
+		"a stored term":              {policy: "retired_annotations", before: term, after: term, allowed: true},
+		"a new term":                 {policy: "retired_annotations", before: uid, after: term},
+		"a take-over with a UID":     {policy: "retired_annotations", before: term, after: uid, allowed: true},
 		"the same metadata":          {policy: "node_metadata", before: "{labels: {a: b}}", after: "{labels: {a: b}}", allowed: true},
 		"a finalizer of an operator": {policy: "node_metadata", before: "{}", after: "{finalizers: [a]}"},
 		"a finalizer of an admin":    {policy: "node_metadata", before: "{}", after: "{finalizers: [a]}", mayDelete: true, allowed: true},

@@ -10,7 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
-	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -52,7 +51,7 @@ func (c *Cluster) Accept(ctx context.Context, id string) (string, error) {
 	switch {
 	case c.NoManagers:
 		return "Stored your consent. Ichor records it once the controllers run, if the facts are still the same", nil
-	case annotations.IsPaused(c.Cluster, c.ControlPlane):
+	case offers.Deferred(c.Cluster, c.ControlPlane, id):
 		return "Stored your consent. Ichor records it once Cluster " + c.Cluster.Name + " is no longer paused, if the facts are still the same", nil
 	}
 
