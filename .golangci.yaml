@@ -419,7 +419,11 @@ linters:
       # External types: omitzero omits empty values, which either mean unset or are rejected by the type's markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]
-        text: "^(optional|required)fields: field (RolloutSpec.After|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
+        text: "^(optional|required)fields: field (RolloutSpec.After|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|NodeOperationsStatus.WatchedUntil|TalosNodeStatus.Since|NodeOperation.(StartTime|Deadline)|HistoryEntry.(Start|End)Time|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
+      # No user writes the summary of the plan, which has the fields of the plan command's output.
+      - path: ^api/controlplane/
+        linters: [kubeapilinter]
+        text: "^(nobools: field NodeOperationsStatus.TakingBack|arrayofstruct: NodeOperationsStatus.Hops) "
       # An empty spec or metadata means unset, and omitzero omits it. The linter cannot see the markers on Cluster API's ObjectMeta.
       - path: ^api/(bootstrap|controlplane|infrastructure)/
         linters: [kubeapilinter]

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodeoperations changes running nodes in place. It sets up three controllers, each of which has a package below this one:
+// Package nodeoperations changes running nodes in place. It sets up three controllers, each with a package below this one:
 //
 //   - The executor, keyed by Machine, polls the node, assesses it, and runs one step of its operation per reconcile.
 //   - The scheduler, keyed by Cluster, collects the assessments, grants and releases lease entries, and publishes the plan.

@@ -98,7 +98,7 @@ func Remove(annotations map[string]string, kind Kind, spent func(Entry) bool) {
 	record := Read(annotations)
 
 	if kept := xslices.Filter(record, func(e Entry) bool { return e.Kind != kind || !spent(e) }); len(kept) < len(record) {
-		Record(kept).Store(annotations)
+		kept.Store(annotations)
 	}
 }
 

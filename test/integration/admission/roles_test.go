@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/bootstrap/reconcilers/cluster"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -30,7 +31,7 @@ import (
 // roles are in the order of their permissions. Each user has the name of its role.
 var roles = []string{"nobody", "viewer", "operator", "admin"}
 
-// team is a namespace with a paused Cluster, whose worker w has a failed and a running operation, and a RoleBinding for each role.
+// team is a namespace with a paused Cluster, whose worker w has a failed and a running operation, and a binding per role.
 type team struct{ namespace string }
 
 func newTeam(t *testing.T, namespace string) team {

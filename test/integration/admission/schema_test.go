@@ -163,7 +163,7 @@ func TestCRDsStayWithinSizeLimits(t *testing.T) {
 	crds.Items = slices.DeleteFunc(crds.Items, func(crd apiextensionsv1.CustomResourceDefinition) bool {
 		return !strings.HasSuffix(crd.Name, ".ichor.maesh.dev")
 	})
-	NewWithT(t).Expect(crds.Items).To(HaveLen(7))
+	NewWithT(t).Expect(crds.Items).To(HaveLen(10))
 
 	for i := range crds.Items {
 		crd := &crds.Items[i]

@@ -42,9 +42,9 @@ type management struct {
 }
 
 // report gives a Machine a condition that is not true, and that changed some minutes ago.
-func (m *management) report(machine int, conditionType string, status metav1.ConditionStatus, reason string, minutes time.Duration) {
+func (m *management) report(machine int, conditionType string, status metav1.ConditionStatus, reason string, minutes int) {
 	m.machines[machine].Status.Conditions = append(m.machines[machine].Status.Conditions, metav1.Condition{
-		Type: conditionType, Status: status, Reason: reason, LastTransitionTime: metav1.NewTime(time.Now().Truncate(time.Minute).Add(-minutes * time.Minute)),
+		Type: conditionType, Status: status, Reason: reason, LastTransitionTime: metav1.NewTime(time.Now().Truncate(time.Minute).Add(-time.Duration(minutes) * time.Minute)),
 	})
 }
 
@@ -186,8 +186,10 @@ func TestPagesShowWhatRuns(t *testing.T) {
 			m.tcp.Status.Plan.Message = "etcd has lost quorum"
 		}, []shown{{cluster, "summary", `^Cluster demo Needs you .* etcd has lost quorum`}}},
 		"paused": {func(m *management) { m.cluster.Spec.Paused = new(true) }, []shown{
-			{cluster, "summary", `^Cluster demo Paused`}, {cluster, "nodes", `a v1.14.1 v1.36.1 Unknown`},
-			{cluster + "/machines/a", "summary", `Stale The Cluster is paused`}, {storage, "verdicts", `Stale The Cluster is paused.* a Ready 1 Safe`},
+			{cluster, "summary", `^Cluster demo Paused`},
+			{cluster, "nodes", `a v1.14.1 v1.36.1 Unknown`},
+			{cluster + "/machines/a", "summary", `Stale The Cluster is paused`},
+			{storage, "verdicts", `Stale The Cluster is paused.* a Ready 1 Safe`},
 		}},
 		"frozen manager and a dead worker": {func(m *management) {
 			m.freezeManager()

@@ -11,7 +11,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -47,14 +46,14 @@ func NewNode(cluster *clusterv1.Cluster, machine *clusterv1.Machine) *controlpla
 		},
 	}}
 
-	if util.IsControlPlaneMachine(machine) {
+	if isControlPlane(machine) {
 		node.Labels[clusterv1.MachineControlPlaneLabel] = ""
 	}
 
 	return node
 }
 
-// BelongsTo reports whether a TalosNode is that of a Machine, and not that of an earlier one with the same name. Either may be nil.
+// BelongsTo reports whether a TalosNode is that of a Machine, and not of an earlier one of that name. Either may be nil.
 func BelongsTo(node *controlplanev1.TalosNode, machine *clusterv1.Machine) bool {
 	return node != nil && machine != nil && slices.ContainsFunc(node.OwnerReferences, func(owner metav1.OwnerReference) bool {
 		return owner.Kind == "Machine" && owner.Name == machine.Name && owner.UID == machine.UID
@@ -183,7 +182,7 @@ func describeRetry(s *nodeops.State) string {
 // ended on a control-plane node with its cleanup pending, which shows that the Kubernetes API is down.
 func BootFailed(m *clusterv1.Machine, state *nodeops.State) bool {
 	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
-	leftDown := state.CleanupPending() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
+	leftDown := state.CleanupPending() && isControlPlane(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
 
 	return stuck || leftDown
 }
@@ -224,4 +223,10 @@ func Requesters(before, after *controlplanev1.TalosNodeSpec, user string) contro
 	}
 
 	return by
+}
+
+func isControlPlane(machine *clusterv1.Machine) bool {
+	_, labeled := machine.Labels[clusterv1.MachineControlPlaneLabel]
+
+	return labeled
 }

@@ -405,8 +405,7 @@ func (s *scheduler) indexOrder(m queued) {
 	}
 }
 
-// indexBlockers records how a Machine blocks others: with a failure, a postponed reboot or a closed gate, or on the control
-// plane, by needing an urgent revert, being down, or being furthest behind in a Kubernetes upgrade.
+// indexBlockers records how a Machine blocks others: with a failure, a postponed reboot or a closed gate.
 func (s *scheduler) indexBlockers(m queued) {
 	if m.State.Record.Stuck {
 		s.stop(m, m.State.Record.Work.Kind)
@@ -424,10 +423,14 @@ func (s *scheduler) indexBlockers(m queued) {
 		s.gateSuspect = m.Name
 	}
 
-	if !m.ControlPlane {
-		return
+	if m.ControlPlane {
+		s.indexControlPlane(m)
 	}
+}
 
+// indexControlPlane records how a control-plane Machine blocks others: by needing an urgent revert, being down, or being
+// furthest behind in a Kubernetes upgrade.
+func (s *scheduler) indexControlPlane(m queued) {
 	if m.Work().Urgent() && !m.Settings.Prohibition.Blocks() {
 		s.controlPlaneReverting = m.Name
 	}
