@@ -19,7 +19,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/reconcilers/cluster"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
