@@ -92,3 +92,6 @@ func WithCredentials(message, talosconfig, kubeconfig string) string {
 }
 
 func escapeReplacement(replacement string) string { return strings.ReplaceAll(replacement, "$", "$$") }
+
+// acceptCommand begins the quoted command that gives a consent.
+const acceptCommand = "'clusterctl ichor accept "

@@ -17,8 +17,7 @@ const (
 	// maxLength limits each item in bytes, because a condition message may have at most 32768 characters.
 	maxLength = 1024
 
-	ellipsis      = "..."
-	acceptCommand = "'clusterctl ichor accept "
+	ellipsis = "..."
 )
 
 // Shorten makes text Printable, and truncates it to 1024 bytes at a character boundary. "..." marks the cut.
