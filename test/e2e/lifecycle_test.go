@@ -60,7 +60,7 @@ var subjects = []*subject{
 		later:   "talosconfigpatches.bootstrap.ichor.maesh.dev",
 	},
 	{
-		name: "ichor-controlplane", label: "control-plane-ichor", flag: "--control-plane", kind: "ControlPlaneProvider", definitions: 2,
+		name: "ichor-controlplane", label: "control-plane-ichor", flag: "--control-plane", kind: "ControlPlaneProvider", definitions: 5,
 		good:    `{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlaneTemplate, metadata: {name: good, namespace: default}, spec: {template: {spec: {talosConfigSpec: {configContract: v1.13}}}}}`,
 		bad:     `{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlaneTemplate, metadata: {name: bad, namespace: default}, spec: {template: {spec: {talosConfigSpec: {configContract: v1.99}}}}}`,
 		refusal: []string{"spec.template.spec.talosConfigSpec.configContract", "not known to this release"},

@@ -162,7 +162,6 @@ rules:
   verbs:
   - create
   - delete
-  - get
   - list
   - update
   - watch

@@ -39,7 +39,7 @@ import (
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches;talosstorages,verbs=list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedrainrules,verbs=list;watch
-// +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloshistories,verbs=get;list;watch;create;update;delete
+// +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloshistories,verbs=list;watch;create;update;delete
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=talosnodes,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=talosnodes/status,verbs=patch
 

@@ -4,7 +4,9 @@ package controlplane_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -68,6 +70,7 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	served := newScenario(t)
 	served.Create(clusterOf(infrav1.FidelityInMemory, 1))
 	served.Settled(1)
+	served.fillHistory()
 	served.loseCluster()
 	served.awaitPause()
 	served.takeOver()
@@ -75,11 +78,36 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	served.Create(builder.Patch(play.Cluster, "sysctls", builder.Sysctl("vm.max_map_count", "262144")))
 	served.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "sysctls", controlplanev1.RolledOutCondition, metav1.ConditionTrue)
 
+	served.restoreRebootRequest()
+
 	newScenario(t).scaleDuringAnUpgrade()
 
 	unfit, err := s.MissingAndUnusedPermissions()
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(unfit).To(BeEmpty())
+}
+
+// fillHistory creates more pages than a Cluster keeps, so that the next entry makes the manager delete some.
+func (s *scenario) fillHistory() {
+	for page := range 30 {
+		named := metav1.ObjectMeta{Namespace: s.Namespace, Name: fmt.Sprintf("%s-%06d", play.Cluster, page+1), Labels: map[string]string{clusterv1.ClusterNameLabel: play.Cluster}}
+		entry := controlplanev1.HistoryEntry{ID: named.Name, Kind: "Reboot", StartTime: metav1.NewTime(time.Now().Add(-time.Hour))}
+
+		s.Expect(s.Client.Create(s.Ctx, &controlplanev1.TalosHistory{
+			ObjectMeta: named, Spec: controlplanev1.TalosHistorySpec{Entries: []controlplanev1.HistoryEntry{entry}},
+		})).To(Succeed())
+	}
+}
+
+// restoreRebootRequest gives a Machine a pending reboot that its TalosNode lacks, which the manager then fills in.
+func (s *scenario) restoreRebootRequest() {
+	name := s.ControlPlaneMachines()[0].Name
+	machine := &clusterv1.Machine{}
+	s.Patch(machine, name, func() {
+		metav1.SetMetaDataAnnotation(&machine.ObjectMeta, controlplanev1.RequestsAnnotation, `{"rebootGoal":"restored"}`)
+	})
+
+	s.Eventually(func() string { return play.Get(s, name, &controlplanev1.TalosNode{}).Spec.Reboot }).ShouldNot(BeEmpty())
 }
 
 // scaleDuringAnUpgrade uses the permissions for a Cluster with a class: to report on it, and to unblock its workers

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,9 +44,9 @@ var (
 	statusBlock  = regexp.MustCompile("(?s)```yaml\nstatus:\n.*?```")
 
 	// omittedFields matches what the pages leave out of a status: a whole line, or the start of a list item.
-	omittedFields = regexp.MustCompile(`(?m)^ +(since|observedGeneration): .*\n|(\w+Time: .*|\w*[gG]eneration: .*|message: "")\n +`)
+	omittedFields = regexp.MustCompile(`(?m)^ +(since|observedGeneration|watchedUntil|leaderLease): .*\n|(\w+Time: .*|\w*[gG]eneration: .*|message: "")\n +`)
 	// randomValues matches the fields whose values differ between runs.
-	randomValues = regexp.MustCompile(`(renderedHash|systemUUID|hardwareAddress): .*`)
+	randomValues = regexp.MustCompile(`(renderedHash|systemUUID|hardwareAddress|settingsRevision): .*`)
 	clusterName  = regexp.MustCompile(`\b` + cluster + `\b`)
 )
 
@@ -104,7 +105,8 @@ func (l *lab) createExampleCluster() string {
 
 	var manifests []string
 
-	for _, page := range pages {
+	// Only Ichor creates TalosNodes.
+	for _, page := range slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "talosnode.md" }) {
 		example := exampleBlock.FindStringSubmatch(readFile(l, page))
 		l.Expect(example).NotTo(BeNil(), "%s has no example", page)
 
