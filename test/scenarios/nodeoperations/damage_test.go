@@ -33,7 +33,9 @@ func TestDamagedLeaseDoesNotKeepADeadControlPlaneAvailable(t *testing.T) {
 
 	c.Power(c.controlPlanes[0], infrav1.PowerOff)
 	c.Power(c.controlPlanes[1], infrav1.PowerOff)
-	c.eventually(func(g Gomega) { g.Expect(conditions.IsTrue(c.ControlPlane(), clusterv1.AvailableCondition)).To(BeFalse()) })
+	c.eventually(func(g Gomega) {
+		g.Expect(conditions.IsTrue(c.ControlPlane(), clusterv1.AvailableCondition)).To(BeFalse())
+	})
 }
 
 // Both the dead Machine and a worker have a record that cannot be read.
