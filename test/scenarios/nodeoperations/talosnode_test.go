@@ -30,7 +30,7 @@ func TestKubectlAndClusterctlShowAFailedUpgrade(t *testing.T) {
 
 	c.eventually(func(g Gomega) {
 		g.Expect(exec.CommandContext(c.Ctx, kubectl, append(connection, "get", "talosnodes")...).Output()).To(
-			MatchRegexp(`w1 .* %s +True +Needs you +OperationFailed +Install +\d+\w+ +upgrade Talos .* clusterctl ichor retry w1`, talos113))
+			MatchRegexp(`w1 .* %s +True +Needs you +OperationFailed +Install +\d+\w+ +upgrade Talos .* run 'clusterctl ichor retry w1 `, talos113))
 
 		describe, err := tools.ClusterctlCommand(c.Ctx, t.TempDir(), append([]string{"describe", "cluster", scenario.Cluster, "--show-conditions", "Machine", "--color=false"}, connection...)...)
 		g.Expect(err).NotTo(HaveOccurred())
