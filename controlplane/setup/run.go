@@ -82,7 +82,7 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 }
 
 func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) error {
-	metadata, err := launch.NewMetadata(mgr, options.Namespace, taloscontrolplane.MetadataAnnotations()...)
+	metadata, err := launch.NewMetadata(mgr, options.Namespace)
 	if err != nil {
 		return err
 	}

@@ -159,7 +159,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	g.Expect(c.List(ctx, nodes)).To(Succeed())
 	g.Expect(nodes.Items).To(ConsistOf(And(HaveField("Name", worker.Name), HaveField("Spec.Retry", set), HaveField("Spec.Abort", set), HaveField("Spec.Reboot", set))))
 	g.Expect(worker.Annotations).To(And(HaveLen(2), Equal(cp.Annotations)))
-	g.Expect(tcp.Annotations).To(HaveKey(controlplanev1.RotateTalosCAAnnotation))
+	g.Expect(tcp.Spec.Rotate.TalosCA).To(set)
 	g.Expect(tcp.NodeOperationsEnabled()).To(BeTrue())
 
 	// An unknown name is rejected, and so is replacing the only control-plane node.

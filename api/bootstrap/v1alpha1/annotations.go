@@ -27,13 +27,6 @@ const (
 
 // Annotations of the Secret <cluster>-talosconfig.
 const (
-	// RotateAnnotation requests a new client certificate. Each new value triggers one rotation, as does removing and
-	// re-adding the annotation.
-	RotateAnnotation = "bootstrap.ichor.maesh.dev/rotate"
-
-	// RotatedAnnotation is the last value of RotateAnnotation that was handled.
-	RotatedAnnotation = "bootstrap.ichor.maesh.dev/rotated"
-
 	// IssuedCertificateAnnotation is the hex SHA-256 of the last client certificate that Ichor issued. A talosconfig with
 	// a different certificate is user-managed.
 	IssuedCertificateAnnotation = "bootstrap.ichor.maesh.dev/issued-certificate"

@@ -65,16 +65,6 @@ const (
 	RemediationForAnnotation = "controlplane.ichor.maesh.dev/remediation-for"
 )
 
-// Annotations of the Secret <cluster>-kubeconfig.
-const (
-	// RotateAnnotation requests a new client certificate. Each new value triggers one rotation, as does removing and
-	// re-adding the annotation. A user-managed Secret is not rotated, which CertificatesAvailable reports.
-	RotateAnnotation = "controlplane.ichor.maesh.dev/rotate"
-
-	// RotatedAnnotation is the last value of RotateAnnotation that was handled.
-	RotatedAnnotation = "controlplane.ichor.maesh.dev/rotated"
-)
-
 // FormerMembersAnnotation on the TalosControlPlane lists the nodes that may still have etcd data although their Machine
 // is gone, as JSON. Ichor shuts such a node down when it responds. Do not edit it.
 const FormerMembersAnnotation = "controlplane.ichor.maesh.dev/former-members"

@@ -54,6 +54,10 @@ type TalosControlPlaneSpec struct {
 	// nodeOperations controls upgrades, config changes and reboots of all the Cluster's nodes, including workers.
 	// +optional
 	NodeOperations NodeOperationsSpec `json:"nodeOperations,omitempty,omitzero"`
+
+	// rotate requests the rotation of a CA.
+	// +optional
+	Rotate RotateSpec `json:"rotate,omitempty,omitzero"`
 }
 
 // ControlPlaneOrigin specifies whether a control plane ran before its TalosControlPlane existed.

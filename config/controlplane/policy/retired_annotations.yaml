@@ -16,6 +16,10 @@ spec:
       apiVersions: ["*"]
       operations: [UPDATE]
       resources: [taloscontrolplanes]
+    - apiGroups: [""]
+      apiVersions: [v1]
+      operations: [UPDATE]
+      resources: [secrets]
   matchConditions:
   - name: by-a-user
     expression: "!request.userInfo.username.matches('^system:serviceaccount:[^:]+:(capi|ichor-controlplane)-manager$')"
@@ -44,6 +48,18 @@ spec:
       !object.metadata.?annotations[?key].orValue('').startsWith('term-') || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
     message: >-
       a term in the annotation take-over is retired. Run 'clusterctl ichor accept ID' with the ID from the message that names the holder
+    reason: Forbidden
+  - expression: >-
+      ['controlplane.ichor.maesh.dev/rotate-talos-ca', 'controlplane.ichor.maesh.dev/rotate-kubernetes-ca'].all(key,
+      !object.metadata.?annotations[?key].hasValue() || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+    message: >-
+      the annotations rotate-talos-ca and rotate-kubernetes-ca are retired. Set spec.rotate of the TalosControlPlane, or run 'clusterctl ichor rotate-ca'
+    reason: Forbidden
+  - expression: >-
+      ['bootstrap.ichor.maesh.dev/rotate', 'controlplane.ichor.maesh.dev/rotate'].all(key,
+      !object.metadata.?annotations[?key].hasValue() || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+    message: >-
+      the annotation rotate is retired. To get a new client certificate, delete the Secret
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -93,7 +93,7 @@ func certificatesCondition(seen *observation) metav1.Condition {
 	case seen.kubeconfigErr != nil:
 		return falseCondition(condition, controlplanev1.KubeconfigNotAvailableReason, capitalize(prose.Shorten(seen.kubeconfigErr.Error())))
 	default:
-		return trueCondition(condition, controlplanev1.CertificatesAvailableReason, seen.kubeconfigNote)
+		return trueCondition(condition, controlplanev1.CertificatesAvailableReason, "")
 	}
 }
 

@@ -29,14 +29,8 @@ import (
 
 var secretGVK = capicontroller.StructuredObject(corev1.SchemeGroupVersion, "Secret")
 
-// rotation is how a user asks for a new kubeconfig.
-var rotation = secrets.Rotation{Ask: controlplanev1.RotateAnnotation, Answered: controlplanev1.RotatedAnnotation}
-
-// MetadataAnnotations returns the annotations that the metadata cache must keep.
-func MetadataAnnotations() []string { return []string{rotation.Ask, rotation.Answered} }
-
-// ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, when
-// the CA or endpoint changes, and on request.
+// ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, and
+// when the CA or endpoint changes.
 func (r maintainer) ensureKubeconfig(ctx context.Context, seen *observation) error {
 	endpoint := seen.cluster.Spec.ControlPlaneEndpoint
 	if !endpoint.IsValid() {
@@ -59,8 +53,6 @@ func (r maintainer) ensureKubeconfig(ctx context.Context, seen *observation) err
 	case err != nil:
 		return fmt.Errorf("secret %s: %w", key.Name, err)
 	case existing.Type != clusterv1.ClusterSecretType:
-		seen.noteUserManaged(existing)
-
 		return nil
 	}
 
@@ -97,24 +89,12 @@ func (o *observation) caRotation() (state secrets.CARotation) {
 	return state
 }
 
-// noteUserManaged sets a status message if the user asked to rotate a kubeconfig Secret that Ichor does not manage.
-func (o *observation) noteUserManaged(secret metav1.Object) {
-	if rotation.Asked(secret) {
-		o.kubeconfigNote = fmt.Sprintf("Secret %s is user-managed and was not renewed, although %s: delete it to regenerate it, or remove the annotation",
-			secret.GetName(), rotation.Reason())
-	}
-}
-
 func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, authority *corev1.Secret, key client.ObjectKey) error {
 	// An unlabeled user Secret is only in the metadata cache.
 	unlabelled := &metav1.PartialObjectMetadata{}
 	unlabelled.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
 
 	if err := r.metadata.Get(ctx, key, unlabelled); !apierrors.IsNotFound(err) {
-		if err == nil {
-			seen.noteUserManaged(unlabelled)
-		}
-
 		return err
 	}
 
@@ -141,7 +121,7 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 	return nil
 }
 
-// renewKubeconfig makes the control plane own the kubeconfig Secret, and regenerates it when due or requested.
+// renewKubeconfig makes the control plane own the kubeconfig Secret, and regenerates it when due.
 func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, authority, existing *corev1.Secret) error {
 	wanted := existing.DeepCopy()
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))
@@ -160,11 +140,6 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	}
 
 	why := clustersecrets.KubeconfigRenewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, seen.caRotation(), r.clock.Now())
-	if why == "" && rotation.Asked(existing) {
-		why = rotation.Reason()
-	}
-
-	annotationsChanged := rotation.Settle(wanted)
 
 	switch {
 	case why != "" && ptr.Deref(existing.Immutable, false):
@@ -176,7 +151,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 		}
 
 		wanted.Data = map[string][]byte{secret.KubeconfigDataName: content}
-	case !annotationsChanged && util.HasExactOwnerRef(existing.OwnerReferences, owner):
+	case util.HasExactOwnerRef(existing.OwnerReferences, owner):
 		return nil
 	}
 

@@ -15,111 +15,55 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// The rotation annotation triggers one rotation per value, and another if it is removed and set again.
-func TestKubeconfigIsRotatedOnRequest(t *testing.T) {
+func TestDeletedKubeconfigGetsANewCertificate(t *testing.T) {
 	w := newKubeconfigEnv(t)
 	w.ensure()
 	w.reports("KubeconfigCreated")
 
-	for _, value := range []string{"leaked", "leaked again", ""} {
-		before := w.content()
-		w.requestRotation(value)
-		w.ensure()
-
-		after := w.content()
-		w.Expect(after).NotTo(Equal(before), value)
-		w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, secrets.CARotation{}, time.Now())).To(BeEmpty(), value)
-
-		w.reports("KubeconfigRenewed Renewed the kubeconfig in Secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation")
-
-		// An unchanged annotation does not rotate the kubeconfig again.
-		version := w.secret().ResourceVersion
-		w.ensure()
-
-		w.Expect(w.secret().ResourceVersion).To(Equal(version), value)
-	}
-
 	before := w.content()
-	w.change(func(object *corev1.Secret) { delete(object.Annotations, controlplanev1.RotateAnnotation) })
+	w.Expect(w.Client.Delete(t.Context(), w.secret())).To(Succeed())
 	w.ensure()
+	w.reports("KubeconfigCreated")
 
-	w.Expect(w.secret().Annotations).NotTo(HaveKey(controlplanev1.RotatedAnnotation))
-	w.Expect(w.content()).To(Equal(before))
+	after := w.content()
+	w.Expect(after).NotTo(Equal(before))
+	w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, secrets.CARotation{}, time.Now())).To(BeEmpty())
 
-	w.requestRotation("")
+	version := w.secret().ResourceVersion
 	w.ensure()
-
-	w.Expect(w.content()).NotTo(Equal(before), "the same value after the annotation was removed")
+	w.Expect(w.secret().ResourceVersion).To(Equal(version))
 }
 
 // The kubeconfig Secret is left unchanged, and a condition reports the remedy.
-func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
+func TestImmutableKubeconfigIsNotRenewed(t *testing.T) {
 	w := newKubeconfigEnv(t)
 	w.ensure()
 	w.change(func(object *corev1.Secret) { object.Immutable = new(true) })
 	w.ensure()
 
 	before := w.secret()
-	w.requestRotation("leaked")
+	w.cluster.Spec.ControlPlaneEndpoint.Host = "10.0.0.2"
 
-	// An immutable Secret causes an error.
-	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation, but the Secret is immutable: delete it to regenerate it"
+	seen := w.seen()
+	seen.kubeconfigErr = w.maintainer().ensureKubeconfig(t.Context(), seen)
+	seen.kubeconfigChecked = true
 
-	w.Expect(w.maintainer().ensureKubeconfig(t.Context(), w.seen())).To(MatchError(want))
-	w.Expect(w.secret().Annotations).NotTo(HaveKey(controlplanev1.RotatedAnnotation))
-	w.Expect(w.secret().Data).To(Equal(before.Data))
+	reported := And(HaveField("Status", metav1.ConditionFalse),
+		HaveField("Message", MatchRegexp("^Secret prod-kubeconfig: .+, but the Secret is immutable: delete it to regenerate it$")))
 
-	// A Secret of type Opaque is the user's own. It causes only a note in the certificates condition, until the request is
-	// removed.
-	userOwned := before.DeepCopy()
-	userOwned.Type = corev1.SecretTypeOpaque
-	userOwned.Immutable = nil
-	userOwned.ResourceVersion = ""
-	userOwned.Annotations = map[string]string{controlplanev1.RotateAnnotation: "leaked"}
+	w.Expect(certificatesCondition(seen)).To(reported)
+	w.Expect(w.secret()).To(BeComparableTo(before))
 
-	w.Expect(w.Client.Delete(t.Context(), before)).To(Succeed())
+	// In a reconcile that does not check the kubeconfig, the condition stays.
+	conditions.Set(seen.controlPlane, certificatesCondition(seen))
 
-	w.Expect(w.Client.Create(t.Context(), userOwned)).To(Succeed())
-
-	const userManaged = "Secret prod-kubeconfig is user-managed and was not renewed, although the annotation controlplane.ichor.maesh.dev/rotate requests " +
-		"a rotation: delete it to regenerate it, or remove the annotation"
-
-	reports := func(want string) {
-		t.Helper()
-
-		seen := w.seen()
-		w.Expect(w.maintainer().ensureKubeconfig(t.Context(), seen)).To(Succeed())
-
-		seen.kubeconfigChecked = true
-		w.Expect(certificatesCondition(seen)).To(And(HaveField("Status", metav1.ConditionTrue), HaveField("Message", want)))
-
-		// In a reconcile that does not check the kubeconfig, the certificates condition keeps its previous message.
-		conditions.Set(seen.controlPlane, certificatesCondition(seen))
-
-		seen.kubeconfigChecked = false
-		seen.kubeconfigNote = ""
-		w.Expect(certificatesCondition(seen).Message).To(Equal(want))
-	}
-
-	reports(userManaged)
-
-	NewWithT(t).Expect(w.secret()).To(BeComparableTo(userOwned))
-
-	// Hide the user's kubeconfig Secret from the client's cache, so that only the metadata cache has it. It must still not
-	// be rotated.
-	all := w.Client
-	w.Reconciler.Client = withoutSecrets(w.stored, userOwned.Name)
-
-	reports(userManaged)
-
-	w.Reconciler.Client = all
-	w.change(func(object *corev1.Secret) { delete(object.Annotations, controlplanev1.RotateAnnotation) })
-	reports("")
+	seen.kubeconfigErr = nil
+	seen.kubeconfigChecked = false
+	w.Expect(certificatesCondition(seen)).To(reported)
 }
 
 // kubeconfigEnv is a cluster with a CA. The reconciler sees all its Secrets.
@@ -185,13 +129,6 @@ func (w *kubeconfigEnv) change(change func(*corev1.Secret)) {
 	change(object)
 
 	w.Expect(w.Client.Update(w.t.Context(), object)).To(Succeed())
-}
-
-func (w *kubeconfigEnv) requestRotation(value string) {
-	w.t.Helper()
-	w.change(func(object *corev1.Secret) {
-		metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.RotateAnnotation, value)
-	})
 }
 
 // reports checks that an event was emitted and that the next unread one contains want.

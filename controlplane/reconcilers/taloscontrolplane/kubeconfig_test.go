@@ -140,7 +140,7 @@ func (e secretMetadataCache) Get(ctx context.Context, key client.ObjectKey, obje
 		return err
 	}
 
-	kept, err := launch.NewSlimmer().Metadata(MetadataAnnotations()...)(&metav1.PartialObjectMetadata{ObjectMeta: found.ObjectMeta})
+	kept, err := launch.NewSlimmer().Metadata()(&metav1.PartialObjectMetadata{ObjectMeta: found.ObjectMeta})
 	if err != nil {
 		return err
 	}

@@ -59,9 +59,6 @@ type observation struct {
 	kubeconfigErr     error
 	kubeconfigChecked bool
 
-	// kubeconfigNote is an informational message about the kubeconfig.
-	kubeconfigNote string
-
 	// nodes is nil if the nodes cannot be contacted.
 	nodes nodes
 

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// Keep ensures that the derived Secrets exist and match the bundle. It renews the talosconfig at half its lifetime, on a CA
-// change and on request. next is when to call again, or zero for never. Keep skips a cluster that has no bundle yet.
+// Keep ensures that the derived Secrets exist and match the bundle. It renews the talosconfig at half its lifetime and on
+// a CA change. next is when to call again, or zero for never. Keep skips a cluster that has no bundle yet.
 // Problems that the user must fix are a *FaultError, including a lost bundle unless a TalosClusterConfig names one to copy.
 func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next time.Time, err error) {
 	secret, err := k.Find(ctx, cluster)
@@ -71,19 +71,15 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 	review := rotation.ReviewTalosconfig(secret, cluster.Name, bundle, now)
 	wanted := secret.DeepCopy()
 
-	changed := review.Renew
-
 	switch {
 	case review.Foreign:
 		return time.Time{}, mismatch(fmt.Errorf(
-			"secret %s: key %q: %s; it is user-managed and was not renewed: delete the Secret to regenerate it, or set the annotation %s on it",
-			secret.Name, secrets.TalosconfigKey, review.Reason, secrets.RotateAnnotation))
+			"secret %s: key %q: %s; it is user-managed and was not renewed: delete the Secret to regenerate it",
+			secret.Name, secrets.TalosconfigKey, review.Reason))
 	case review.Renew:
 		if err := k.reissue(cluster, bundle, rotation, wanted, review.Reason); err != nil {
 			return time.Time{}, err
 		}
-	default:
-		changed = secrets.SettleRotation(wanted)
 	}
 
 	endpointsChanged, err := k.setEndpoints(ctx, cluster, wanted)
@@ -91,7 +87,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 		return time.Time{}, err
 	}
 
-	if !changed && !endpointsChanged {
+	if !review.Renew && !endpointsChanged {
 		return review.Next, nil
 	}
 

@@ -26,15 +26,15 @@ func Secrets(keep func(name string) bool, common ...string) cache.ByObject {
 	return cache.ByObject{Label: labels.NewSelector().Add(*labelled), Transform: NewSlimmer().secret(keep, common)}
 }
 
-// NewMetadata returns a metadata-only cache of all Secrets and ConfigMaps that keeps the given annotations. It is
-// separate from the manager's cache, which selects by a label that user Secrets lack.
-func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cache.Cache, error) {
+// NewMetadata returns a metadata-only cache of all Secrets and ConfigMaps. It is separate from the manager's cache,
+// which selects by a label that user Secrets lack.
+func NewMetadata(mgr ctrl.Manager, namespace string) (cache.Cache, error) {
 	metadata, err := cache.New(mgr.GetConfig(), cache.Options{
 		HTTPClient:        mgr.GetHTTPClient(),
 		Scheme:            mgr.GetScheme(),
 		Mapper:            mgr.GetRESTMapper(),
 		DefaultNamespaces: namespaces(namespace),
-		DefaultTransform:  NewSlimmer().Metadata(annotations...),
+		DefaultTransform:  NewSlimmer().Metadata(),
 	})
 	if err == nil {
 		err = mgr.Add(standbyCache{metadata})

@@ -63,9 +63,8 @@ func strip(data map[string][]byte) map[string][]byte {
 	return data
 }
 
-// Metadata returns a transform that keeps only an object's identity and version, the cluster-name and move labels, and
-// the given annotations.
-func (s Slimmer) Metadata(annotations ...string) toolscache.TransformFunc {
+// Metadata returns a transform that keeps only an object's identity and version, and the cluster-name and move labels.
+func (s Slimmer) Metadata() toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		object, ok := in.(*metav1.PartialObjectMetadata)
 		if !ok {
@@ -74,8 +73,7 @@ func (s Slimmer) Metadata(annotations ...string) toolscache.TransformFunc {
 
 		object.ObjectMeta = metav1.ObjectMeta{
 			Name: object.Name, Namespace: s.Text(object.Namespace), UID: object.UID, ResourceVersion: object.ResourceVersion,
-			Labels:      s.Only(object.Labels, clusterv1.ClusterNameLabel, clusterctlv1.ClusterctlMoveLabel),
-			Annotations: s.Only(object.Annotations, annotations...),
+			Labels: s.Only(object.Labels, clusterv1.ClusterNameLabel, clusterctlv1.ClusterctlMoveLabel),
 		}
 		object.TypeMeta = metav1.TypeMeta{Kind: s.Text(object.Kind), APIVersion: s.Text(object.APIVersion)}
 

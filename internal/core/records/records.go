@@ -17,10 +17,10 @@ import (
 
 // requests are the keys that only users write, so a manifest without one withdraws it. Ichor's other keys are records.
 var requests = []string{
-	bootstrapv1.AcceptDataLossAnnotation, bootstrapv1.AcknowledgeStrictLocalAnnotation, bootstrapv1.AllowAnnotation, bootstrapv1.RotateAnnotation,
+	bootstrapv1.AcceptDataLossAnnotation, bootstrapv1.AcknowledgeStrictLocalAnnotation, bootstrapv1.AllowAnnotation,
 	controlplanev1.AbortOperationAnnotation, controlplanev1.DropExtensionAnnotation, controlplanev1.InPlaceUpdatesLabel,
 	controlplanev1.InsistAnnotation, controlplanev1.LockLabel, controlplanev1.OverwriteDisksAnnotation, controlplanev1.RebootAnnotation,
-	controlplanev1.RotateAnnotation, controlplanev1.RotateKubernetesCAAnnotation, controlplanev1.RotateTalosCAAnnotation,
+	controlplanev1.RotateKubernetesCAAnnotation, controlplanev1.RotateTalosCAAnnotation,
 	controlplanev1.TakeOverAnnotation, controlplanev1.AcceptDisksAnnotation, controlplanev1.EraseVolumesAnnotation,
 	controlplanev1.EraseFormerMembersAnnotation, bootstrapv1.AcceptAnnotation,
 }

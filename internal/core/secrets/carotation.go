@@ -16,8 +16,6 @@ import (
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // CARotationKey is the key of the CARotation in the bundle Secret. One write changes it together with the bundle.
@@ -36,15 +34,6 @@ const (
 func RotatableCAs() []CA { return []CA{TalosCA, KubernetesCA} }
 
 func (c CA) String() string { return cmp.Or(string(c), "Talos") + " CA" }
-
-// Annotations returns the annotations that request a rotation (TalosControlPlane) and report its end (bundle Secret).
-func (c CA) Annotations() Rotation {
-	if c == KubernetesCA {
-		return Rotation{Ask: controlplanev1.RotateKubernetesCAAnnotation, Answered: controlplanev1.RotatedKubernetesCAAnnotation}
-	}
-
-	return Rotation{Ask: controlplanev1.RotateTalosCAAnnotation, Answered: controlplanev1.RotatedTalosCAAnnotation}
-}
 
 func (c CA) in(bundle *Bundle) **x509.PEMEncodedCertificateAndKey {
 	if c == KubernetesCA {
@@ -76,7 +65,7 @@ const (
 type CARotation struct {
 	CA CA `json:"ca,omitempty"`
 
-	// Request and KubernetesRequest are the values of the annotations that started the last rotation of each CA.
+	// Request and KubernetesRequest are the values of spec.rotate that started the last rotation of each CA.
 	Request           string `json:"request"`
 	KubernetesRequest string `json:"kubernetesRequest,omitempty"`
 
@@ -210,7 +199,7 @@ func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1
 		rotation.StalePods = step.StalePods
 	case rotation.Phase == CADrop:
 		rotation.Phase = ""
-		metav1.SetMetaDataAnnotation(&next.ObjectMeta, rotation.CA.Annotations().Answered, rotation.RequestFor(rotation.CA))
+		metav1.SetMetaDataAnnotation(&next.ObjectMeta, rotation.CA.FinishedAnnotation(), rotation.RequestFor(rotation.CA))
 	default:
 		err = rotation.start(step, clock.Now())
 	}

@@ -33,12 +33,6 @@ const (
 	// Unlike status, it survives a move.
 	ConfigContractAnnotation = bootstrapv1.ConfigContractAnnotation
 
-	// RotateAnnotation on the talosconfig Secret asks for a new client certificate.
-	RotateAnnotation = bootstrapv1.RotateAnnotation
-
-	// RotatedAnnotation holds the last fulfilled rotation request.
-	RotatedAnnotation = bootstrapv1.RotatedAnnotation
-
 	// IssuedCertificateAnnotation is the client certificate that was issued last.
 	IssuedCertificateAnnotation = bootstrapv1.IssuedCertificateAnnotation
 

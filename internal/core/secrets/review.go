@@ -24,15 +24,15 @@ type Review struct {
 	// Reason explains Renew or Foreign without quoting the talosconfig.
 	Reason string
 
-	// Foreign means that the talosconfig is unusable but user-managed. Only the rotate annotation overwrites it.
+	// Foreign means that the talosconfig is unusable but user-managed. Ichor never overwrites it.
 	Foreign bool
 
 	// Next is the midpoint of the certificate's lifetime, or zero if it expires with the CA, so that renewal is useless.
 	Next time.Time
 }
 
-// ReviewTalosconfig reports whether a talosconfig must be reissued: it is empty, rotation is requested, its CA differs
-// from the bundle's, or its client certificate is not valid yet or past half its lifetime.
+// ReviewTalosconfig reports whether a talosconfig must be reissued: it is empty, its CA differs from the bundle's, or
+// its client certificate is not valid yet or past half its lifetime.
 //
 // A talosconfig other than the last issued one is user-managed. It is still renewed if it has an admin certificate from
 // the bundle's CA, like those from other Talos providers and talosctl. Otherwise it is Foreign.
@@ -43,13 +43,8 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 		return Review{}
 	}
 
-	data := object.Data[TalosconfigKey]
-
-	switch {
-	case len(data) == 0:
+	if len(object.Data[TalosconfigKey]) == 0 {
 		return Review{Renew: true, Reason: "it was empty"}
-	case talosconfigRotation.Asked(object):
-		return Review{Renew: true, Reason: talosconfigRotation.Reason()}
 	}
 
 	certificate, issued, reason := clientCertificate(object, cluster, ca)
@@ -97,11 +92,8 @@ func clientCertificate(object *corev1.Secret, cluster string, bundleCA *stdx509.
 	return certificate, issued, ""
 }
 
-// talosconfigRotation is how a user asks for a new talosconfig.
-var talosconfigRotation = Rotation{Ask: RotateAnnotation, Answered: RotatedAnnotation}
-
-// SetTalosconfig stores a new talosconfig in its Secret, and records its certificate and the fulfilled rotation
-// request. If the old talosconfig is from another CA, it is kept under PreviousTalosconfigKey.
+// SetTalosconfig stores a new talosconfig in its Secret, and records its certificate. If the old talosconfig is from
+// another CA, it is kept under PreviousTalosconfigKey.
 func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) error {
 	opened, err := openTalosconfig(talosconfig, cluster)
 	if err != nil {
@@ -124,7 +116,6 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 	object.Data[TalosconfigKey] = talosconfig
 
 	metav1.SetMetaDataAnnotation(&object.ObjectMeta, IssuedCertificateAnnotation, fingerprint(opened.certificate))
-	SettleRotation(object)
 
 	return nil
 }
@@ -162,9 +153,6 @@ func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (b
 
 	return true, nil
 }
-
-// SettleRotation marks a talosconfig Secret's rotation request as fulfilled, and reports whether the Secret changed.
-func SettleRotation(object *corev1.Secret) bool { return talosconfigRotation.Settle(object) }
 
 func talosCertificate(bundle *Bundle) (*stdx509.Certificate, error) {
 	authority, err := talosAuthority(bundle)

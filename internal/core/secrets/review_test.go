@@ -52,11 +52,10 @@ const (
 	otherCA   = "its Talos certificate authority is not that of the cluster's secrets bundle"
 	halfLife  = "its client certificate is past half its lifetime"
 	noAdmin   = "its client certificate lacks the admin role"
-	askedFor  = "the annotation bootstrap.ichor.maesh.dev/rotate requests a rotation"
 	clockSkew = 5 * time.Minute
 )
 
-// A talosconfig is renewed at half of its lifetime, on request, if it is empty, or if Ichor issued it from another CA.
+// A talosconfig is renewed at half of its lifetime, if it is empty, or if Ichor issued it from another CA.
 // One that the user wrote and that is not an admin config of this cluster is reported as Foreign, and left unchanged.
 // issued is a Secret from Ichor, and written one from elsewhere. after is the time since birth, when the bundle and all
 // certificates were created.
@@ -86,15 +85,6 @@ func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 	// next is when the talosconfig is due for renewal: halfway through the one-year lifetime of its certificate.
 	next := birth.Add(year / 2)
 
-	annotated := func(object *corev1.Secret, values ...string) *corev1.Secret {
-		object = object.DeepCopy()
-		for i := 0; i+1 < len(values); i += 2 {
-			metav1.SetMetaDataAnnotation(&object.ObjectMeta, values[i], values[i+1])
-		}
-
-		return object
-	}
-
 	ours := issued(t, bundle, year)
 	replaced := ours.DeepCopy()
 	replaced.Data["talosconfig"] = readers
@@ -115,19 +105,14 @@ func TestTalosconfigIsRenewedOnlyWhenNecessary(t *testing.T) {
 		"valid as long as its CA":    {object: issued(t, bundle, 100*year), after: 9 * year, want: secrets.Review{}},
 		"with user contexts":         {object: kept, want: secrets.Review{Next: next}},
 		"renewed with user contexts": {object: kept, after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
-		"rotate":                     {object: annotated(ours, secrets.RotateAnnotation, "leaked"), want: secrets.Review{Renew: true, Reason: askedFor}},
-		"rotate with an empty value": {object: annotated(ours, secrets.RotateAnnotation, ""), want: secrets.Review{Renew: true, Reason: askedFor}},
-		"rotated":                    {object: annotated(ours, secrets.RotateAnnotation, "a", secrets.RotatedAnnotation, "a"), want: secrets.Review{Next: next}},
-		"rotate once more":           {object: annotated(ours, secrets.RotateAnnotation, "b", secrets.RotatedAnnotation, "a"), want: secrets.Review{Renew: true, Reason: askedFor}},
 
 		// A talosconfig that another provider or talosctl issued from the cluster's CA is renewed like Ichor's own.
-		"another tool's":                             {object: written(good), want: secrets.Review{Next: next}},
-		"another tool's, at its half-life":           {object: written(good), after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
-		"user-owned, from another CA":                {object: written(mixed), want: secrets.Review{Foreign: true, Reason: otherCA}},
-		"user-owned, for another cluster":            {object: written(good), bundle: newBundle(t), want: secrets.Review{Foreign: true, Reason: otherCA}},
-		"user-owned, with the reader role":           {object: written(readers), want: secrets.Review{Foreign: true, Reason: noAdmin}},
-		"user's config in Ichor's Secret":            {object: replaced, want: secrets.Review{Foreign: true, Reason: noAdmin}},
-		"user's config in Ichor's Secret, to rotate": {object: annotated(replaced, secrets.RotateAnnotation, "1"), want: secrets.Review{Renew: true, Reason: askedFor}},
+		"another tool's":                    {object: written(good), want: secrets.Review{Next: next}},
+		"another tool's, at its half-life":  {object: written(good), after: year, want: secrets.Review{Renew: true, Reason: halfLife}},
+		"user-owned, from another CA":       {object: written(mixed), want: secrets.Review{Foreign: true, Reason: otherCA}},
+		"user-owned, for another cluster":   {object: written(good), bundle: newBundle(t), want: secrets.Review{Foreign: true, Reason: otherCA}},
+		"user-owned, with the reader role":  {object: written(readers), want: secrets.Review{Foreign: true, Reason: noAdmin}},
+		"user's config in Ichor's Secret":   {object: replaced, want: secrets.Review{Foreign: true, Reason: noAdmin}},
 		"no data":                           {object: written(nil), want: secrets.Review{Renew: true, Reason: "it was empty"}},
 		"no data at all":                    {object: secretOf("c-talosconfig", nil), want: secrets.Review{Renew: true, Reason: "it was empty"}},
 		"a word":                            {object: written([]byte("hunter2")), want: secrets.Review{Foreign: true, Reason: unusable}},
@@ -248,37 +233,4 @@ func TestTalosconfigCanBeIssuedByAnRSACA(t *testing.T) {
 
 	review := secrets.ReviewTalosconfig(issued(t, bundle, year), "c", bundle, birth)
 	check.Equal(t, secrets.Review{Next: birth.Add(year / 2)}, review)
-}
-
-// Each value of the rotate annotation triggers one rotation, and is then copied to the rotated annotation. Removing the
-// rotate annotation clears that record, so the same value can request another rotation.
-func TestRotationRequestIsFulfilledOnce(t *testing.T) {
-	t.Parallel()
-
-	const asked, answered = secrets.RotateAnnotation, secrets.RotatedAnnotation
-
-	tests := map[string]struct{ annotations, want map[string]string }{
-		"nothing": {nil, nil},
-		"asked":   {map[string]string{asked: "1"}, map[string]string{asked: "1", answered: "1"}},
-		"by an empty value": {
-			map[string]string{asked: ""}, map[string]string{asked: "", answered: ""},
-		},
-		"answered":         {map[string]string{asked: "1", answered: "1"}, map[string]string{asked: "1", answered: "1"}},
-		"again":            {map[string]string{asked: "2", answered: "1"}, map[string]string{asked: "2", answered: "2"}},
-		"request canceled": {map[string]string{answered: "1"}, map[string]string{}},
-	}
-
-	for name, tc := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			object := secretOf("c-talosconfig", nil)
-			object.Annotations = tc.annotations
-			before := object.DeepCopy()
-
-			changed := secrets.SettleRotation(object)
-			check.Equal(t, tc.want, object.Annotations)
-			check.EqualIn(t, "changed", !cmp.Equal(before, object), changed)
-		})
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -34,8 +35,18 @@ func TalosControlPlane(object *controlplanev1.TalosControlPlane) Report {
 	report.configSpec(path.Child("talosConfigSpec"), &spec.TalosConfigSpec)
 	report.machineNaming(path.Child("machineNaming", "template"), spec.MachineNaming.Template)
 	report.nodeOperations(path.Child("nodeOperations"), &spec.NodeOperations)
+	report.rotate(path.Child("rotate"), object)
 
 	return report.done()
+}
+
+// rotate rejects a request beside its retired annotation, which would count again once the field is removed.
+func (r *Report) rotate(path *field.Path, object *controlplanev1.TalosControlPlane) {
+	for _, ca := range secrets.RotatableCAs() {
+		if request := ca.RequestOn(object); *request.Value != "" && object.Annotations[request.Retired] != "" {
+			r.fail(path.Child(request.Field), "this field replaces the annotation "+request.Retired+": remove the annotation")
+		}
+	}
 }
 
 // TalosControlPlaneTemplate validates a TalosControlPlaneTemplate.

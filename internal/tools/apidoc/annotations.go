@@ -29,8 +29,6 @@ var userKeys = []struct{ group, constant, object string }{
 	{"bootstrap", "AllowAnnotation", "TalosConfigPatch"},
 	{"bootstrap", "AcceptAnnotation", "TalosConfigPatch"},
 	{"controlplane", "NodeOperationsAnnotation", "TalosControlPlane"},
-	{"controlplane", "RotateTalosCAAnnotation", "TalosControlPlane"},
-	{"controlplane", "RotateKubernetesCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "TakeOverAnnotation", "Cluster"},
 	{"controlplane", "InPlaceUpdatesLabel", "Namespace, as a label"},
 	{"controlplane", "LockLabel", "Machine, as a label"},
@@ -40,8 +38,6 @@ var userKeys = []struct{ group, constant, object string }{
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine template"},
 	{"bootstrap", "AcknowledgeStrictLocalAnnotation", "Machine template"},
 	{"infrastructure", "SurvivorAnnotation", "TalosHost"},
-	{"bootstrap", "RotateAnnotation", "Secret `<cluster>-talosconfig`"},
-	{"controlplane", "RotateAnnotation", "Secret `<cluster>-kubeconfig`"},
 }
 
 type constant struct{ value, doc string }

@@ -21,7 +21,8 @@ func (r *run) rotateCA() {
 	r.Expect(err).NotTo(HaveOccurred())
 
 	request := fmt.Sprint(time.Now().Unix())
-	r.Annotate(&controlplanev1.TalosControlPlane{}, controlPlane, controlplanev1.RotateTalosCAAnnotation, request)
+	tcp := &controlplanev1.TalosControlPlane{}
+	r.Patch(tcp, controlPlane, func() { tcp.Spec.Rotate.TalosCA = request })
 
 	r.Eventually(func() (string, error) {
 		bundle := &corev1.Secret{}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -128,6 +129,10 @@ func TestRetiredAnnotationIsRejectedWithItsReplacement(t *testing.T) {
 		"insist":               {newControlPlane(), "accept ID"},
 		"etcd-lost":            {newControlPlane(), "accept ID"},
 		"erase-former-members": {newControlPlane(), "accept ID"},
+
+		"rotate-talos-ca":      {newControlPlane(), "spec.rotate"},
+		"rotate-kubernetes-ca": {newControlPlane(), "spec.rotate"},
+		"rotate":               {&corev1.Secret{}, "delete the Secret"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
@@ -150,6 +155,23 @@ func TestRetiredAnnotationIsRejectedWithItsReplacement(t *testing.T) {
 			g.Expect(clientOf(t, "system:serviceaccount:capi-system:capi-manager", "system:masters").Patch(ctx, object, set(`""`))).To(Succeed())
 		})
 	}
+}
+
+// The annotation would count again after a cancellation, and start a rotation that nobody has asked for.
+func TestRotationFieldIsRejectedBesideItsStoredAnnotation(t *testing.T) {
+	g := NewWithT(t)
+	ctx := t.Context()
+	key := control.group + "/rotate-talos-ca"
+
+	tcp := builder.ControlPlane("absent", "cp", 1).Objects()[1]
+	tcp.SetNamespace("default")
+	tcp.SetName("stored-rotation")
+	tcp.SetAnnotations(map[string]string{key: "a"})
+	create(t, tcp)
+
+	g.Expect(admin.Patch(ctx, tcp, patchJSON(`{"spec":{"rotate":{"talosCA":"b"}}}`))).To(MatchError(ContainSubstring("replaces the annotation " + key)))
+	g.Expect(admin.Patch(ctx, tcp, patchJSON(`{"spec":{"rotate":{"kubernetesCA":"b"}}}`))).To(Succeed())
+	g.Expect(admin.Patch(ctx, tcp, patchJSON(`{"metadata":{"annotations":{%q:null}},"spec":{"rotate":{"talosCA":"b"}}}`, key))).To(Succeed())
 }
 
 func TestTakeOverAnnotationAcceptsAUIDButNoNewTerm(t *testing.T) {

@@ -142,33 +142,25 @@ func TestTalosconfigIsRenewedAtHalfLife(t *testing.T) {
 	w.Expect(now.Contexts["c"].CA).To(Equal(base64.StdEncoding.EncodeToString(w.opened().Certs.OS.Crt)))
 }
 
-// The rotation annotation triggers one rotation per value, and another if it is removed and set again.
-func TestTalosconfigIsRotatedOnRequest(t *testing.T) {
+func TestDeletedTalosconfigGetsANewCertificate(t *testing.T) {
 	w := running(t)
-	certificate := func() string { return parsed(w).Contexts["c"].Crt }
+	before := parsed(w).Contexts["c"]
 
-	for _, value := range []string{"leaked", "leaked again", ""} {
-		before := certificate()
-		w.rotate(value)
-		w.Eventually(certificate).ShouldNot(Equal(before), value)
-		w.stays()
-	}
+	w.recreateTalosconfig()
 
-	secret := &corev1.Secret{}
-	w.change(secret, "c-talosconfig", func() { delete(secret.Annotations, secrets.RotateAnnotation) })
-	w.Eventually(func() map[string]string { w.get(secret, "c-talosconfig"); return secret.Annotations }).ShouldNot(HaveKey(secrets.RotatedAnnotation))
-
-	before := certificate()
-	w.rotate("")
-	w.Eventually(certificate).ShouldNot(Equal(before))
-	w.awaitEvent("TalosconfigRenewed", secrets.RotateAnnotation)
+	after := parsed(w).Contexts["c"]
+	w.Expect(after.Crt).NotTo(Equal(before.Crt))
+	w.Expect(after.CA).To(Equal(before.CA))
+	w.stays()
 }
 
-func (w *world) rotate(value string) {
+// recreateTalosconfig deletes the talosconfig Secret, and waits for a new one with the cluster's endpoints.
+func (w *world) recreateTalosconfig() {
 	w.t.Helper()
 
-	secret := &corev1.Secret{}
-	w.change(secret, "c-talosconfig", func() { metav1.SetMetaDataAnnotation(&secret.ObjectMeta, secrets.RotateAnnotation, value) })
+	w.delete(&corev1.Secret{}, "c-talosconfig")
+	w.Eventually(read[corev1.Secret](w, "c-talosconfig")).Should(HaveField("Data", HaveKey("talosconfig")))
+	w.Eventually(func() []string { return parsed(w).Contexts["c"].Endpoints }).Should(Equal([]string{"192.0.2.1"}))
 }
 
 // stays forces a reconcile of the cluster's Secrets by deleting one, and checks that the talosconfig Secret was not rewritten.
@@ -197,7 +189,7 @@ func TestEmptyTalosconfigSecretIsFilled(t *testing.T) {
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(BeEmpty(), "no address is invented: a virtual one must never be an endpoint")
 }
 
-// A talosconfig that the user wrote is replaced only on request, and does not block rendering machine configs.
+// A talosconfig that the user wrote is replaced only once it is deleted, and does not block rendering machine configs.
 func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
@@ -210,17 +202,14 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.create(clusterConfigYAML)
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
-	w.awaitEvent("ClusterSecretsFault", "secret c-talosconfig", `key "talosconfig"`, "certificate authority", secrets.RotateAnnotation)
+	w.awaitEvent("ClusterSecretsFault", "secret c-talosconfig", `key "talosconfig"`, "certificate authority", "delete the Secret")
 	w.expectSecretsMatchBundle()
 
 	secret := w.stored("c-talosconfig")
 	w.Expect(secret.Data["talosconfig"]).To(Equal(theirs))
 
-	w.rotate("mine no more")
-	w.Eventually(func() string { return parsed(w).Contexts["c"].CA }).Should(Equal(base64.StdEncoding.EncodeToString(w.opened().Certs.OS.Crt)))
-	w.get(secret, "c-talosconfig")
-	w.Expect(secret.Data).To(HaveKeyWithValue("notes", []byte("user data")))
-	w.Expect(parsed(w).Contexts["c"].Endpoints).To(Equal([]string{"192.0.2.1"}))
+	w.recreateTalosconfig()
+	w.Expect(parsed(w).Contexts["c"].CA).To(Equal(base64.StdEncoding.EncodeToString(w.opened().Certs.OS.Crt)))
 }
 
 // Other Talos providers in the same management cluster use the same Secret names as Ichor. Cluster c has a secrets

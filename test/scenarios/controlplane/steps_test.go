@@ -88,7 +88,7 @@ func (s *scenario) quiet() {
 	s.Expect(calls()-asked).To(BeNumerically("<=", callsPerInterval*probes*len(s.ControlPlaneMachines())), "nodes are probed too often")
 }
 
-// renewKubeconfig corrupts the kubeconfig and waits for the repair. It then requests a rotation and expects exactly one.
+// renewKubeconfig corrupts the kubeconfig and waits for the repair. It then deletes the Secret and expects a new one.
 func (s *scenario) renewKubeconfig() {
 	s.t.Helper()
 
@@ -118,13 +118,9 @@ func (s *scenario) renewKubeconfig() {
 
 	s.Expect(s.Client.Get(s.Ctx, key, object)).To(Succeed())
 	fixed := object.DeepCopy()
-	metav1.SetMetaDataAnnotation(&object.ObjectMeta, controlplanev1.RotateAnnotation, "leaked")
-	s.Expect(s.Client.Patch(s.Ctx, object, client.MergeFrom(fixed))).To(Succeed())
+	s.Expect(s.Client.Delete(s.Ctx, object)).To(Succeed())
 
-	s.Eventually(func(g Gomega) {
-		g.Expect(s.Client.Get(s.Ctx, key, object)).To(Succeed())
-		g.Expect(object.Annotations).To(HaveKeyWithValue(controlplanev1.RotatedAnnotation, "leaked"))
-	}).Should(Succeed())
+	s.Eventually(func() error { return s.Client.Get(s.Ctx, key, object) }).Should(Succeed())
 	s.Expect(object.Data).To(HaveLen(1))
 	s.Expect(object.Data).NotTo(Equal(fixed.Data))
 	s.Expect(object.OwnerReferences).To(Equal(fixed.OwnerReferences))

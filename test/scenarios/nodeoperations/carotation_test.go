@@ -23,7 +23,8 @@ import (
 )
 
 func (c *cluster) requestCARotation() {
-	c.Annotate(&controlplanev1.TalosControlPlane{}, "cp", controlplanev1.RotateTalosCAAnnotation, "first")
+	tcp := &controlplanev1.TalosControlPlane{}
+	c.Patch(tcp, "cp", func() { tcp.Spec.Rotate.TalosCA = "first" })
 }
 
 func (c *cluster) bundleSecret() *corev1.Secret {

@@ -259,7 +259,7 @@ func TestCARotationSurvivesARestartAfterEachChange(t *testing.T) {
 		keeper := c.Keeper()
 		c.EachTick(func() { nodeopstest.Must(keeper.Keep(c.Ctx, bubble.Get(c, bubble.ClusterName, &clusterv1.Cluster{}))) })
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Annotations[controlplanev1.RotateTalosCAAnnotation] = "first"
+			tcp.Spec.Rotate.TalosCA = "first"
 		})
 
 		var phases []secrets.CAPhase

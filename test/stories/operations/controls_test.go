@@ -234,7 +234,7 @@ func TestTalosCAIsRotatedInThreePhases(t *testing.T) {
 		oldCA := base64.StdEncoding.EncodeToString(bubble.Bundle().Certs.OS.Crt)
 		c.EachTick(func() { nodeopstest.Must(keeper.Keep(c.Ctx, bubble.Get(c, bubble.ClusterName, &clusterv1.Cluster{}))) })
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Annotations[controlplanev1.RotateTalosCAAnnotation] = "first"
+			tcp.Annotations[controlplanev1.RotateTalosCAAnnotation] = "first" // as an earlier release has stored it
 		})
 
 		c.RunUntil("the CA is rotated", func() bool {

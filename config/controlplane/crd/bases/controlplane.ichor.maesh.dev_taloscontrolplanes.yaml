@@ -1289,6 +1289,22 @@ spec:
                       rule: '!has(self.inPlace) || !has(self.type) || self.type ==
                         ''InPlace'''
                 type: object
+              rotate:
+                description: rotate requests the rotation of a CA.
+                minProperties: 1
+                properties:
+                  kubernetesCA:
+                    description: kubernetesCA requests a rotation of the Kubernetes
+                      CA, which interrupts every pod that uses the Kubernetes API.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  talosCA:
+                    description: talosCA requests a rotation of the Talos API CA.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                type: object
               talosConfigSpec:
                 description: talosConfigSpec is the spec of the machines' TalosConfigs.
                 properties:

@@ -5,14 +5,19 @@ package remedy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/records"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
@@ -47,12 +52,12 @@ func (c *Cluster) rotateCA(ctx context.Context, ca secrets.CA) (string, error) {
 		return "", err
 	}
 
-	return "Requested a rotation of the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, newRequestID())
+	return "Requested a rotation of the " + ca.String(), c.setRotation(ctx, ca, *newRequestID())
 }
 
 func (c *Cluster) cancelRotation(ctx context.Context, ca secrets.CA) (string, error) {
 	_, state, err := analysis.ReadBundle(ctx, c.Client, c.Cluster)
-	rotation := carotation.Rotation{State: state, CA: ca, Request: c.ControlPlane.Annotations[ca.Annotations().Ask]}
+	rotation := carotation.Rotation{State: state, CA: ca, Request: ca.RequestedBy(c.ControlPlane)}
 
 	switch {
 	case err != nil:
@@ -62,8 +67,38 @@ func (c *Cluster) cancelRotation(ctx context.Context, ca secrets.CA) (string, er
 	case !rotation.Pending():
 		return "No rotation of the " + ca.String() + " is requested", nil
 	default:
-		return "Canceled the request to rotate the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, nil)
+		return "Canceled the request to rotate the " + ca.String(), c.setRotation(ctx, ca, "")
 	}
+}
+
+// setRotation sets the request for a CA, or removes it if value is empty. It also removes the retired annotation.
+func (c *Cluster) setRotation(ctx context.Context, ca secrets.CA, value string) error {
+	changed := c.ControlPlane.DeepCopy()
+	request := ca.RequestOn(changed)
+
+	if manager := RotationApplier(c.ControlPlane, ca); manager != "" {
+		return rejectf("the request to rotate the %s comes from a manifest that %s applies: change spec.rotate.%s of TalosControlPlane %s there",
+			ca, manager, request.Field, changed.Name)
+	}
+
+	*request.Value = value
+	delete(changed.Annotations, request.Retired)
+
+	if err := retry.OnError(WebhookRetry, apierrors.IsInternalError, func() error {
+		return c.Client.Patch(ctx, changed, client.MergeFrom(c.ControlPlane))
+	}); err != nil {
+		return fmt.Errorf("set spec.rotate.%s of TalosControlPlane %s: %w", request.Field, changed.Name, err)
+	}
+
+	return nil
+}
+
+// RotationApplier returns the field manager whose manifest has the request for a CA, or "". No command can change such
+// a request, because the next apply would undo or repeat it.
+func RotationApplier(tcp *controlplanev1.TalosControlPlane, ca secrets.CA) string {
+	request := ca.RequestOn(tcp)
+
+	return cmp.Or(records.ApplierOf(tcp, request.Field), records.ApplierOf(tcp, request.Retired))
 }
 
 func (c *Cluster) listStalePods(ctx context.Context) (string, error) {

@@ -63,7 +63,7 @@ func EnableOperations(ctx context.Context, c client.Client, tcp *controlplanev1.
 		return nil
 	}
 
-	return annotate(ctx, c, tcp, controlplanev1.NodeOperationsAnnotation, new(controlplanev1.NodeOperationsEnabledValue))
+	return annotate(ctx, c, tcp, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 }
 
 // Replace deletes the Machine of a host.

@@ -4,13 +4,10 @@ package remedy
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -101,14 +98,9 @@ func (c *Cluster) request(ctx context.Context, m *clusterv1.Machine, field strin
 		return rejectf("spec.%s of TalosNode %s comes from a manifest that %s applies: change it there", field, node.Name, manager)
 	}
 
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": node.UID}, "spec": map[string]*string{field: value}})
-	if err != nil {
-		return err
-	}
+	patch := map[string]any{"metadata": map[string]any{"uid": node.UID}, "spec": map[string]*string{field: value}}
 
-	if err := retry.OnError(WebhookRetry, apierrors.IsInternalError, func() error {
-		return c.Client.Patch(ctx, node, client.RawPatch(types.MergePatchType, patch))
-	}); err != nil {
+	if err := mergePatch(ctx, c.Client, node, patch); err != nil {
 		return fmt.Errorf("set spec.%s of TalosNode %s: %w", field, node.Name, err)
 	}
 

@@ -173,7 +173,7 @@ func (c commit) edit(random *rand.Rand, history []commit) commit {
 	case 7:
 		c.talos = pick(random, "v1.13.8", "v1.13.9")
 	case 8:
-		c.rotation = fmt.Sprint("request-", len(history))
+		c.rotation = fmt.Sprintf("rotate: {talosCA: request-%d}, ", len(history))
 	case 9:
 		one.disk = pick(random, "/dev/sda", "/dev/sdb")
 		c.workers = 3
@@ -195,8 +195,8 @@ const clusterManifests = `
  spec: {clusterName: lab, talos: {version: %s, configContract: v1.13, installer: {platform: metal}}}}
 ---
 {apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane,
- metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: %q}},
- spec: {replicas: %d, version: %s, nodeOperations: {%s}, talosConfigSpec: {platform: Metal}, rollout: {strategy: {type: InPlace}},
+ metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled}},
+ spec: {%sreplicas: %d, version: %s, nodeOperations: {%s}, talosConfigSpec: {platform: Metal}, rollout: {strategy: {type: InPlace}},
   machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: cp}}}}}
 ---
 {apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHostMachineTemplate, metadata: {name: cp, namespace: ns},

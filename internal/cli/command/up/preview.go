@@ -12,6 +12,7 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -280,7 +281,7 @@ func (p *preview) addRebootRequests(c *changes, now snapshot) {
 	}
 }
 
-// addRotationRequest adds a CA rotation for each request annotation that has a new value. Any different value is a
+// addRotationRequest adds a CA rotation for each field of spec.rotate that has a new value. Any different value is a
 // request, even one that returns with an older commit.
 func (p *preview) addRotationRequest(c *changes, now snapshot) {
 	for ref, accepted := range c.accepted {
@@ -289,9 +290,14 @@ func (p *preview) addRotationRequest(c *changes, now snapshot) {
 			continue
 		}
 
+		var before, after controlplanev1.TalosControlPlane
+
+		// The API server has validated both.
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(stored.Object, &before)
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(accepted.Object, &after)
+
 		for _, ca := range secrets.RotatableCAs() {
-			key := ca.Annotations().Ask
-			if request := accepted.GetAnnotations()[key]; request != "" && request != stored.GetAnnotations()[key] {
+			if request := ca.RequestedBy(&after); request != "" && request != ca.RequestedBy(&before) {
 				p.disruptions.Add(consent.RotationOf(ca), now.cluster.Name)
 			}
 		}

@@ -51,8 +51,8 @@ const stored = `
 `
 
 const activeControlPlane = `---
-{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
- metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
+{apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}, rotate: {talosCA: new}},
+ metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled}}}
 `
 
 const replacePool = "pools: [{name: all, machineSelector: {}, strategy: Replace}]"
@@ -267,7 +267,7 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 			edits: []string{"v1.35.4", "v1.36.1"}, reason: controlplanev1.ConfigNotApplicableReason, deleted: []string{"worker (on-worker)"},
 		},
 		"only the mode changes": {edits: []string{"Automatic", "PlanOnly"}},
-		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"lab"}},
+		"an older rotation":     {edits: []string{"CA: new", "CA: old"}, rotated: []string{"lab"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -125,8 +125,9 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	commands := map[secrets.CA]string{secrets.TalosCA: "rotate-ca", secrets.KubernetesCA: "rotate-ca --kubernetes"}
 
 	for _, ca := range secrets.RotatableCAs() {
-		key := ca.Annotations().Ask
-		if len(disruptions.Subjects(consent.RotationOf(ca))) > 0 && s.controlPlane.Annotations[key] != "" && !remedy.InManifest(&s.controlPlane, key) {
+		byCommand := ca.RequestedBy(&s.controlPlane) != "" && remedy.RotationApplier(&s.controlPlane, ca) == ""
+
+		if byCommand && len(disruptions.Subjects(consent.RotationOf(ca))) > 0 {
 			lines += "\nTo cancel the request to rotate the CA, run " + prose.Command(append(strings.Fields(commands[ca]), "--cancel")...)
 		}
 	}

@@ -262,7 +262,7 @@ func (w *world) publish(ctx context.Context, s snapshot) {
 }
 
 func (w *world) rotate(tcp *controlplanev1.TalosControlPlane) {
-	rotation := carotation.Rotation{Request: tcp.Annotations[controlplanev1.RotateTalosCAAnnotation], State: secrets.CARotation{Request: w.rotation}}
+	rotation := carotation.Rotation{Request: tcp.Spec.Rotate.TalosCA, State: secrets.CARotation{Request: w.rotation}}
 	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
 
 	// The rotate-ca command may request one at any time.

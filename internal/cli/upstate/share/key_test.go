@@ -68,7 +68,7 @@ func TestOldSecretsFileOpensNothingThatARotationCreates(t *testing.T) {
 
 	var copies [][]byte
 
-	for stored.Annotations[secrets.KubernetesCA.Annotations().Answered] == "" {
+	for stored.Annotations[secrets.KubernetesCA.FinishedAnnotation()] == "" {
 		stored = nodeopstest.Must(secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
 
 		// Each step has its own run, which is still given the old file.

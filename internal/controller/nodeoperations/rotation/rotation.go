@@ -48,7 +48,7 @@ func New(s *scope.Scope, keeper *clustersecrets.Keeper, machines []clusterv1.Mac
 
 // Advance starts a requested rotation, or moves a running one to its next phase if the cluster is ready for that.
 func (s *Rotator) Advance(ctx context.Context, cluster *schedule.Input) (carotation.Decision, error) {
-	rotation := carotation.Next(s.CARotation, s.TCP.Annotations)
+	rotation := carotation.Next(s.CARotation, s.TCP)
 	if rotation == nil {
 		return carotation.Decision{}, nil
 	}

@@ -18,7 +18,7 @@ import (
 type Rotation struct {
 	State secrets.CARotation
 
-	// CA is the one that is being rotated, or is next. Request is the value of the annotation that requests that.
+	// CA is the one that is being rotated, or is next. Request is the value in spec.rotate that requests that.
 	CA      secrets.CA
 	Request string
 
@@ -60,10 +60,10 @@ type Trust struct {
 	SignedKubelet bool
 }
 
-// Next returns the rotation that is running, or else the first one that the annotations of a TalosControlPlane request, or nil.
-func Next(state secrets.CARotation, annotations map[string]string) *Rotation {
+// Next returns the rotation that is running, or else the first one that a TalosControlPlane requests, or nil.
+func Next(state secrets.CARotation, tcp *controlplanev1.TalosControlPlane) *Rotation {
 	for _, ca := range secrets.RotatableCAs() {
-		rotation := &Rotation{State: state, CA: ca, Request: annotations[ca.Annotations().Ask]}
+		rotation := &Rotation{State: state, CA: ca, Request: ca.RequestedBy(tcp)}
 		if state.Rotates(ca) || (!state.Running() && rotation.Pending()) {
 			return rotation
 		}

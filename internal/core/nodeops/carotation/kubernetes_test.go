@@ -112,15 +112,29 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 	check.EqualIn(t, "it advances although CoreDNS never completes", true, k.decide().Advance)
 }
 
-// The annotations request a rotation of both CAs, but only one may run at a time. Next takes the stored state, in which
-// Request and KubernetesRequest are the annotation values that have already been served.
+// The spec requests a rotation of both CAs, but only one may run at a time. Next takes the stored state, in which
+// Request and KubernetesRequest are the values that have already been served.
 func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
-	both := map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
+	both := &controlplanev1.TalosControlPlane{}
+	both.Spec.Rotate = controlplanev1.RotateSpec{TalosCA: "t", KubernetesCA: "k"}
 
 	check.EqualIn(t, "the Talos CA goes first", secrets.TalosCA, carotation.Next(secrets.CARotation{}, both).CA)
 	check.EqualIn(t, "the Kubernetes CA follows once that is done", secrets.KubernetesCA, carotation.Next(secrets.CARotation{Request: "t"}, both).CA)
 	check.EqualIn(t, "a running rotation finishes first", secrets.KubernetesCA, carotation.Next(secrets.CARotation{CA: secrets.KubernetesCA, Phase: secrets.CADrop}, both).CA)
 	check.EqualIn(t, "none is next once both are served", true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
+}
+
+func TestStoredAnnotationRequestsOneRotationLikeItsField(t *testing.T) {
+	served := secrets.CARotation{Request: "t", KubernetesRequest: "k"}
+	tcp := &controlplanev1.TalosControlPlane{}
+	tcp.Annotations = map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
+
+	check.EqualIn(t, "a pending request is kept", "k", carotation.Next(secrets.CARotation{Request: "t"}, tcp).Request)
+	check.EqualIn(t, "a served one is not repeated", true, carotation.Next(served, tcp) == nil)
+
+	tcp.Annotations = nil
+	tcp.Spec.Rotate = controlplanev1.RotateSpec{TalosCA: "t", KubernetesCA: "k"}
+	check.EqualIn(t, "nor once its value has moved to the field", true, carotation.Next(served, tcp) == nil)
 }
 
 // A Kubernetes CA rotation restarts the workloads in kube-system. If the request to restart one keeps failing, it is

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package remedy_test
+
+import (
+	"context"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+)
+
+func TestRotationRequestReplacesItsStoredAnnotation(t *testing.T) {
+	g := NewWithT(t)
+	ctx := t.Context()
+	target := newTarget()
+	target.Confirm = func(context.Context, consent.Set) error { return nil }
+
+	tcp := target.ControlPlane
+	tcp.Annotations = map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
+	g.Expect(target.Client.Update(ctx, tcp)).To(Succeed())
+
+	rotate, _ := (&remedy.Rotation{}).Requests()
+	g.Expect(rotate(target, ctx, "")).To(Equal("Requested a rotation of the Talos CA"))
+
+	stored := &controlplanev1.TalosControlPlane{}
+	g.Expect(target.Client.Get(ctx, client.ObjectKeyFromObject(tcp), stored)).To(Succeed())
+	g.Expect(stored.Spec.Rotate).To(And(HaveField("TalosCA", Not(BeEmpty())), HaveField("KubernetesCA", "")))
+	g.Expect(stored.Annotations).To(Equal(map[string]string{controlplanev1.RotateKubernetesCAAnnotation: "k"}))
+}
+
+// The next apply would bring the earlier value back, and so start another rotation.
+func TestRotationRequestOfAManifestIsNotOverwritten(t *testing.T) {
+	for name, fields := range map[string]string{
+		"field":      `{"f:spec":{"f:rotate":{"f:talosCA":{}}}}`,
+		"annotation": `{"f:metadata":{"f:annotations":{"f:` + controlplanev1.RotateTalosCAAnnotation + `":{}}}}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			target := newTarget()
+			target.Confirm = func(context.Context, consent.Set) error { return nil }
+			target.ControlPlane.ManagedFields = []metav1.ManagedFieldsEntry{{
+				Manager: "flux", Operation: metav1.ManagedFieldsOperationApply, FieldsV1: metav1.NewFieldsV1(fields),
+			}}
+
+			rotate, _ := (&remedy.Rotation{}).Requests()
+			_, err := rotate(target, t.Context(), "")
+			NewWithT(t).Expect(err).To(MatchError(ContainSubstring("flux applies: change spec.rotate.talosCA")))
+		})
+	}
+}
