@@ -68,12 +68,7 @@ func withOperationsIn(ctx context.Context, options stage.Options, workers int, m
 	options.Machines.NodeMonitorGrace = time.Hour
 
 	return withManager(ctx, options, func(o *operations) ([]result, error) {
-		objects := []builder.Builder{builder.Cluster(o.key.Name).InMemory().ControlPlane(builder.ControlPlane(o.key.Name, "cp", 1))}
-		for i := range workers {
-			objects = append(objects, builder.Machine(o.key.Name, fmt.Sprint("w", i)).Label("role", "worker"))
-		}
-
-		if err := o.create(ctx, builder.Objects(objects...)...); err != nil {
+		if err := o.create(ctx, clusterWith(o.key.Name, workers)...); err != nil {
 			return nil, err
 		}
 
@@ -86,6 +81,16 @@ func withOperationsIn(ctx context.Context, options stage.Options, workers int, m
 
 		return measure(o)
 	})
+}
+
+// clusterWith returns the objects of a Cluster with one control-plane node, and with the in-memory Kubernetes API.
+func clusterWith(name string, workers int) []client.Object {
+	objects := []builder.Builder{builder.Cluster(name).InMemory().ControlPlane(builder.ControlPlane(name, "cp", 1))}
+	for i := range workers {
+		objects = append(objects, builder.Machine(name, fmt.Sprint("w", i)).Label("role", "worker"))
+	}
+
+	return builder.Objects(objects...)
 }
 
 func (o *operations) create(ctx context.Context, objects ...client.Object) error {

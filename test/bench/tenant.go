@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -124,5 +125,5 @@ func requestReboot(ctx context.Context, c client.Client, machine client.ObjectKe
 	node.Namespace = machine.Namespace
 	node.Name = machine.Name
 
-	return c.Patch(ctx, node, mergePatch(`{"spec":{"reboot":"1"}}`))
+	return c.Patch(ctx, node, mergePatch(fmt.Sprintf(`{"spec":{"reboot":"%d"}}`, time.Now().UnixNano())))
 }

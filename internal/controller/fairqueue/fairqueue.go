@@ -16,13 +16,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// Options returns controller options that let one namespace reconcile concurrency objects at once. The controller has
-// twice that many workers, so that some are left for other namespaces.
+// maxNamespaces is how many namespaces can be reconciled at once. Each of them has a worker of its own.
+const maxNamespaces = 64
+
+// Options returns controller options that let one namespace reconcile concurrency objects at once. Its first worker is
+// its own. The others come from a shared pool of about twice that size, so that some are left for other namespaces.
 func Options(concurrency int) controller.Options {
-	workers := 2 * concurrency
+	shared := 2*concurrency - 1
 
 	return controller.Options{
-		MaxConcurrentReconciles: workers,
+		MaxConcurrentReconciles: maxNamespaces + shared,
 		NewQueue: func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) workqueue.TypedRateLimitingInterface[reconcile.Request] {
 			all := priorityqueue.New(name, func(o *priorityqueue.Opts[reconcile.Request]) {
 				o.Log = ctrl.Log.WithValues("controller", name)
@@ -30,17 +33,23 @@ func Options(concurrency int) controller.Options {
 			})
 
 			return &queue{
-				PriorityQueue: all, free: workers, running: map[string]int{}, waiting: map[string]*backlog{}, reserved: map[reconcile.Request]bool{},
+				PriorityQueue: all, turn: make(chan struct{}, 1), free: shared,
+				running: map[string]int{}, waiting: map[string]*backlog{}, reserved: map[reconcile.Request]bool{},
 			}
 		},
 	}
 }
 
-// queue gives a namespace another worker only while it has fewer than are free, so even several slow ones leave some.
+// queue gives a namespace a shared worker only while it has fewer workers than are free, so several slow ones leave some.
 type queue struct {
 	priorityqueue.PriorityQueue[reconcile.Request]
 
-	mu   sync.Mutex
+	// turn lets one worker at a time take requests, so that a backlog has them in the order of the queue.
+	turn chan struct{}
+
+	mu sync.Mutex
+
+	// free is the number of unused workers in the shared pool.
 	free int
 
 	// A namespace has a backlog only while it may have no further worker. The end of any reconcile may change that.
@@ -53,6 +62,9 @@ type queue struct {
 
 // GetWithPriority returns the next request whose namespace may have a worker.
 func (q *queue) GetWithPriority() (reconcile.Request, int, bool) {
+	q.turn <- struct{}{}
+	defer func() { <-q.turn }()
+
 	for {
 		request, priority, shutdown := q.PriorityQueue.GetWithPriority()
 		if shutdown || q.admit(request, priority) {
@@ -88,14 +100,17 @@ func (q *queue) admit(request reconcile.Request, priority int) bool {
 	return false
 }
 
-// takeWorker gives the namespace another worker and returns true, unless it already uses as many as are still free.
+// takeWorker gives the namespace another worker if it may have one, and reports that.
 func (q *queue) takeWorker(namespace string) bool {
-	if q.running[namespace] >= q.free {
+	switch running := q.running[namespace]; {
+	case running == 0 && len(q.running) < maxNamespaces: // its own
+	case running > 0 && running < q.free:
+		q.free--
+	default:
 		return false
 	}
 
 	q.running[namespace]++
-	q.free--
 
 	return true
 }
@@ -106,9 +121,11 @@ func (q *queue) Done(request reconcile.Request) {
 	defer q.mu.Unlock()
 
 	q.PriorityQueue.Done(request)
-	q.free++
+	q.running[request.Namespace]--
 
-	if q.running[request.Namespace]--; q.running[request.Namespace] == 0 {
+	if q.running[request.Namespace] > 0 {
+		q.free++
+	} else {
 		delete(q.running, request.Namespace)
 	}
 

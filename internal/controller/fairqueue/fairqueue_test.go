@@ -74,7 +74,7 @@ func (w *workers) counts() map[string]int {
 }
 
 // Reconciles in the namespaces "first" and "second" block until release is closed. With a concurrency of 10, the first
-// may run 10 and the second only 5, so that all 100 reconciles of "fast" still run. add takes a namespace, a name
+// may run 10 and the second only 6, so that all 100 reconciles of "fast" still run. add takes a namespace, a name
 // prefix, a number of requests and their priority; counts returns how many each namespace has started.
 func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -84,10 +84,25 @@ func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 		w.add("first", "", 50, 0)
 		w.add("second", "", 50, 0)
 		w.add("fast", "", 100, 0)
-		g.Expect(w.counts()).To(Equal(map[string]int{"first": 10, "second": 5, "fast": 100}))
+		g.Expect(w.counts()).To(Equal(map[string]int{"first": 10, "second": 6, "fast": 100}))
 
 		close(w.release)
 		g.Expect(w.counts()).To(Equal(map[string]int{"first": 50, "second": 50, "fast": 100}))
+	})
+}
+
+// The slow namespaces take all workers that they may, and never return them.
+func TestThirtyBlockedNamespacesDelayNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, 10)
+		defer close(w.release)
+
+		for i := range 30 {
+			w.add(fmt.Sprint(i), "", 50, 0)
+		}
+
+		w.add("fast", "", 100, 0)
+		NewWithT(t).Expect(w.counts()).To(And(HaveLen(31), HaveKeyWithValue("fast", 100)))
 	})
 }
 
@@ -140,14 +155,14 @@ func TestBusyObjectDoesNotStarveTheOthersOfItsNamespace(t *testing.T) {
 	})
 }
 
-// With a concurrency of 2, twenty namespaces each queue 30 requests at one of two priorities, and all block until
-// release is closed. No request may be lost while it waits for its namespace's share.
+// With a concurrency of 2, more namespaces than have a worker each queue 30 requests at one of two priorities,
+// and all block until release is closed. No request may be lost while it waits for its namespace's share.
 func TestEveryRequestOfManyNamespacesRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, 2)
 		want := map[string]int{}
 
-		for i := range 20 {
+		for i := range 100 {
 			w.add(fmt.Sprint(i), "", 30, -(i % 2))
 			want[fmt.Sprint(i)] = 30
 		}
