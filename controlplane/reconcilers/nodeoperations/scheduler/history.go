@@ -19,8 +19,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// collectInterval lets one write of the history serve all operations that end in that time.
-const collectInterval = time.Second
+// One write of the history serves all operations that end within collectInterval. Each write has a whole page, which is
+// costly for the API server, so a large cluster gets collectPerMachine for each Machine that has an entry.
+const (
+	collectInterval   = time.Second
+	collectPerMachine = 10 * time.Millisecond
+)
 
 // collector copies the entries of ended operations from the Machines to the Cluster's history. A new manager starts with
 // all that the Machines hold, so a crash loses none.
@@ -69,7 +73,7 @@ func (c *collector) store(ctx context.Context, s *scope.Scope) {
 
 	slices.SortStableFunc(c.pending, func(a, b controlplanev1.HistoryEntry) int { return a.EndTime.Compare(b.EndTime.Time) })
 
-	delay := collectInterval
+	delay := max(collectInterval, time.Duration(len(c.newest))*collectPerMachine)
 
 	switch err := history.Append(ctx, s.Client, s.Cluster, c.pending...); {
 	case err == nil:

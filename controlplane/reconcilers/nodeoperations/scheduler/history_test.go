@@ -74,4 +74,11 @@ func TestCollectorStoresInBatchesAndKeepsWhatItFailedToStore(t *testing.T) {
 	c.keepOnly(nil) // all Machines have been deleted
 	passAfter(f.PollInterval, 0)
 	g.Expect(history.List(t.Context(), f.APIReader, f.Cluster)).To(HaveLen(102))
+
+	passAfter(time.Hour, 500)
+	passAfter(4*time.Second, 501)
+	g.Expect(history.List(t.Context(), f.APIReader, f.Cluster)).To(HaveLen(500), "500 Machines share a write for five seconds")
+
+	passAfter(time.Second, 501)
+	g.Expect(history.List(t.Context(), f.APIReader, f.Cluster)).To(HaveLen(501))
 }
