@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -29,6 +30,9 @@ const (
 	watchDuration = 5 * time.Minute
 )
 
+// errKubeconfig replaces the errors of client-go, which may quote the kubeconfig.
+var errKubeconfig = errors.New("the kubeconfig cannot be used")
+
 // api lists and watches the objects of one Longhorn installation. It decodes each object from the response straight
 // into its trimmed type. Decoding into unstructured objects first would be slower than the API server sends them.
 type api struct {
@@ -39,13 +43,20 @@ type api struct {
 func newAPI(config *rest.Config, namespace string) (api, error) {
 	config = dynamic.ConfigFor(config)
 	config.QPS = -1 // The pages of a list are sequential.
-	lists, listsErr := rest.UnversionedRESTClientFor(config)
 
-	config.Timeout = watchDuration + time.Minute
-	watches, watchesErr := rest.UnversionedRESTClientFor(config)
+	listClient, err := rest.HTTPClientFor(config)
+	if err != nil {
+		return api{}, errKubeconfig
+	}
+
+	// With one transport, a replay's list and watch reach the same API server behind a load balancer.
+	watchClient := &http.Client{Transport: listClient.Transport, Timeout: watchDuration + time.Minute}
+
+	lists, listsErr := rest.UnversionedRESTClientForConfigAndClient(config, listClient)
+	watches, watchesErr := rest.UnversionedRESTClientForConfigAndClient(config, watchClient)
 
 	if listsErr != nil || watchesErr != nil {
-		return api{}, errors.New("the kubeconfig cannot be used") // The errors may quote it.
+		return api{}, errKubeconfig
 	}
 
 	return api{lists: lists, watches: watches, namespace: namespace}, nil
@@ -55,12 +66,12 @@ func (a api) request(client rest.Interface, k kind) *rest.Request {
 	return client.Get().AbsPath(k.path(a.namespace)).SetHeader("Accept", runtime.ContentTypeJSON).Param("labelSelector", k.labels.String())
 }
 
-// listAll fills objects, and calls listed with each list's resource version, or "" for an optional kind that is absent.
+// listAll fills objects, and calls listed with each list's resource version.
 func (a api) listAll(ctx context.Context, objects *longhorn.Objects, listed func(k kind, resourceVersion string)) error {
 	for _, k := range kinds(objects) {
 		resourceVersion, err := a.list(ctx, k)
-		if absent := k.optional && apierrors.IsNotFound(err); err != nil && !absent {
-			return fmt.Errorf("list %s: %w", k.GroupKind(), err)
+		if err != nil {
+			return err
 		}
 
 		listed(k, resourceVersion)
@@ -70,20 +81,34 @@ func (a api) listAll(ctx context.Context, objects *longhorn.Objects, listed func
 }
 
 // list reads all objects of a kind. It specifies no resource version, so the data is as recent as the request.
+// It returns the resource version of the list, or "" for an optional kind that is absent.
 func (a api) list(ctx context.Context, k kind) (resourceVersion string, err error) {
 	var page metav1.ListMeta
 
 	for {
-		body, err := a.request(a.lists, k).Param("limit", strconv.Itoa(pageSize)).Param("continue", page.Continue).Stream(bounded.Streamed(ctx))
-		if err != nil {
-			return "", err
-		}
+		page, err = a.listPage(ctx, k, pageSize, page.Continue)
 
-		page, err = decodePage(json.NewDecoder(body), k.items)
-		if err := errors.Join(err, body.Close()); err != nil || page.Continue == "" {
-			return page.ResourceVersion, err
+		switch {
+		case k.optional && apierrors.IsNotFound(err):
+			return "", nil
+		case err != nil:
+			return "", fmt.Errorf("list %s: %w", k.GroupKind(), err)
+		case page.Continue == "":
+			return page.ResourceVersion, nil
 		}
 	}
+}
+
+// listPage adds one page of a list to the kind's items. The token of the first page is empty.
+func (a api) listPage(ctx context.Context, k kind, limit int, token string) (metav1.ListMeta, error) {
+	body, err := a.request(a.lists, k).Param("limit", strconv.Itoa(limit)).Param("continue", token).Stream(bounded.Streamed(ctx))
+	if err != nil {
+		return metav1.ListMeta{}, err
+	}
+
+	page, err := decodePage(json.NewDecoder(body), k.items)
+
+	return page, errors.Join(err, body.Close())
 }
 
 // decodePage reads a list while it arrives. A response that ends early is an error.
@@ -125,24 +150,29 @@ func eachMember(decoder *json.Decoder, read func() error) error {
 	return err
 }
 
+// event is a change of an object, or a bookmark. The watch has sent every change up to its resource version.
 type event struct {
-	name    string
-	deleted bool
-	object  json.RawMessage
+	action          watch.EventType
+	name            string
+	resourceVersion string
+	object          json.RawMessage
 }
 
 // applyTo applies the event to a collection, and reports whether that changed the collection.
 func (e event) applyTo(items collection) (changed bool, err error) {
-	if e.deleted {
+	switch e.action {
+	case watch.Bookmark:
+		return false, nil
+	case watch.Deleted:
 		items.remove(e.name)
 
 		return true, nil
+	default:
+		return items.put(func(into any) error { return json.Unmarshal(e.object, into) })
 	}
-
-	return items.put(func(into any) error { return json.Unmarshal(e.object, into) })
 }
 
-// watch handles the changes after a resource version for a duration, or until the API server ends the watch, and
+// watch handles the events after a resource version for a duration, or until the API server ends the watch, and
 // returns the version to resume from. An empty version starts with the existing objects.
 func (a api) watch(ctx context.Context, k kind, resourceVersion string, duration time.Duration, handle func(event) error) (string, error) {
 	body, err := a.request(a.watches, k).Param("watch", "true").Param("resourceVersion", resourceVersion).
@@ -168,11 +198,13 @@ func (a api) watch(ctx context.Context, k kind, resourceVersion string, duration
 		}
 
 		switch err = json.Unmarshal(next.Object.Raw, &header); {
-		case err != nil, next.Type == string(watch.Bookmark):
+		case err != nil:
 		case next.Type == string(watch.Error):
 			err = errors.New(header.Message)
 		default:
-			err = handle(event{name: header.Metadata.Name, deleted: next.Type == string(watch.Deleted), object: next.Object.Raw})
+			err = handle(event{
+				action: watch.EventType(next.Type), name: header.Metadata.Name, resourceVersion: header.Metadata.ResourceVersion, object: next.Object.Raw,
+			})
 		}
 
 		if err != nil {

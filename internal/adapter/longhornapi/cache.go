@@ -4,17 +4,20 @@ package longhornapi
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 // Cache serves the storage state of workload clusters from watches. All controllers of a manager share one.
 //
-// Its states can lag, and each kind lags separately. Use them to wait and to report, and confirm with Read before a disruption.
+// The result of State can lag, and each kind lags separately. Use it to wait and to report, and confirm with Fresh
+// before a disruption.
 type Cache struct {
 	// ctx ends all watches when the manager stops.
 	ctx  context.Context
@@ -52,11 +55,7 @@ func (c *Cache) Subscribe(notify func(cluster client.ObjectKey)) {
 // State returns the storage state of a cluster. Unless the cluster is already watched, it connects, locates Longhorn as
 // Read does, and waits for the initial lists. Only an installed Longhorn is cached.
 func (c *Cache) State(ctx context.Context, cluster client.ObjectKey, namespace string, connect func() (Source, error)) *longhorn.State {
-	c.mu.Lock()
-	m := c.mirrors[cluster]
-	c.mu.Unlock()
-
-	if m.running() {
+	if m := c.existing(cluster); m.running() {
 		return m.state(ctx)
 	}
 
@@ -71,6 +70,43 @@ func (c *Cache) State(ctx context.Context, cluster client.ObjectKey, namespace s
 	}
 
 	return c.mirror(cluster, a).state(ctx)
+}
+
+// Fresh returns what Source.Read would. If the cluster is watched, it reads only the recent changes of the large kinds.
+// If those cannot be verified to be complete, it lists all objects.
+func (c *Cache) Fresh(ctx context.Context, cluster client.ObjectKey, namespace string, source Source) *longhorn.State {
+	a, unavailable := source.open(ctx, namespace)
+	if unavailable != nil {
+		return unavailable
+	}
+
+	m := c.existing(cluster)
+
+	from := m.checkpoint(a.namespace)
+	if len(from.versions) == 0 {
+		return a.read(ctx)
+	}
+
+	state, err := a.readFrom(ctx, from)
+	if err == nil {
+		return state
+	}
+
+	if errors.Is(err, errDiverged) {
+		m.stop(err)
+	}
+
+	log.FromContext(ctx).V(3).Info("Failed to verify the cached Longhorn objects, listing all of them", "err", err)
+
+	return a.read(ctx)
+}
+
+// existing returns the cluster's mirror, or nil.
+func (c *Cache) existing(cluster client.ObjectKey) *mirror {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return c.mirrors[cluster]
 }
 
 // mirror returns the cluster's running mirror, or starts one, which removes itself from the cache when it stops.

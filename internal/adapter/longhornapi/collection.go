@@ -23,6 +23,10 @@ type collection interface {
 	sort()
 
 	remove(name string)
+	len() int
+
+	// reset empties the collection, and leaves the objects to those who share them.
+	reset()
 
 	// detach gives the collection its own copy of the objects.
 	detach()
@@ -76,6 +80,10 @@ func (s sorted[T]) remove(name string) {
 		*s.items = slices.Delete(*s.items, i, i+1)
 	}
 }
+
+func (s sorted[T]) len() int { return len(*s.items) }
+
+func (s sorted[T]) reset() { *s.items = nil }
 
 func (s sorted[T]) detach() { *s.items = slices.Clone(*s.items) }
 

@@ -43,12 +43,20 @@ type mirror struct {
 	mu      sync.Mutex
 	objects longhorn.Objects
 
+	// versions has the resource version up to which each kind is complete. It omits the kinds that are selected by
+	// labels, and those that appeared after the lists, whose first events are not in the order of their versions.
+	versions versions
+
+	// interrupted is true once a watch has ended early. The next may have reached another API server, and if that has a
+	// restored etcd, the same versions stand for other changes.
+	interrupted bool
+
 	// indexed is nil if the objects have changed since it was built.
 	indexed *longhorn.State
 }
 
 func startMirror(ctx context.Context, a api, idle time.Duration, changed func()) *mirror {
-	m := &mirror{api: a, idle: idle, changed: changed, listed: make(chan struct{})}
+	m := &mirror{api: a, idle: idle, changed: changed, listed: make(chan struct{}), versions: versions{}}
 	m.objects.Namespace = a.namespace
 	m.objects.Cached = true
 	m.ctx, m.stop = context.WithCancelCause(ctx)
@@ -64,7 +72,7 @@ func (m *mirror) running() bool { return m != nil && m.ctx.Err() == nil }
 func (m *mirror) run() {
 	defer m.expiry.Stop()
 
-	if err := m.api.listAll(m.ctx, &m.objects, func(k kind, resourceVersion string) { go m.follow(k, resourceVersion) }); err != nil {
+	if err := m.api.listAll(m.ctx, &m.objects, m.startWatch); err != nil {
 		m.stop(err)
 
 		return
@@ -75,6 +83,18 @@ func (m *mirror) run() {
 	m.changed() // The state has become unreadable.
 }
 
+// startWatch records the version of a kind's list, and watches the kind from there.
+func (m *mirror) startWatch(k kind, resourceVersion string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if resourceVersion != "" && len(k.labels) == 0 {
+		m.versions[k.GroupVersionKind] = resourceVersion
+	}
+
+	go m.follow(k, resourceVersion)
+}
+
 // follow watches one kind until the mirror stops. If resourceVersion is empty, the kind is absent and is polled for.
 func (m *mirror) follow(k kind, resourceVersion string) {
 	interval := resumeInterval
@@ -83,9 +103,15 @@ func (m *mirror) follow(k kind, resourceVersion string) {
 	}
 
 	err := wait.PollUntilContextCancel(m.ctx, interval, resourceVersion != "", func(ctx context.Context) (_ bool, err error) {
+		began := time.Now()
+
 		resourceVersion, err = m.api.watch(ctx, k, resourceVersion, watchDuration, func(e event) error { return m.apply(k, e) })
 		if stillAbsent := resourceVersion == "" && apierrors.IsNotFound(err); stillAbsent {
 			return false, nil
+		}
+
+		if time.Since(began) < watchDuration-time.Second {
+			m.markInterrupted()
 		}
 
 		return false, err
@@ -94,11 +120,28 @@ func (m *mirror) follow(k kind, resourceVersion string) {
 	m.stop(fmt.Errorf("watch %s: %w", k.GroupKind(), err))
 }
 
+func (m *mirror) markInterrupted() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	m.interrupted = true
+}
+
 func (m *mirror) apply(k kind, e event) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	changed, err := e.applyTo(k.items)
+	if err != nil {
+		delete(m.versions, k.GroupVersionKind) // No later version may hide the lost change.
+
+		return err
+	}
+
+	if _, tracked := m.versions[k.GroupVersionKind]; tracked {
+		m.versions[k.GroupVersionKind] = e.resourceVersion
+	}
+
 	if changed {
 		m.indexed = nil
 		m.changed()
@@ -109,7 +152,36 @@ func (m *mirror) apply(k kind, e event) error {
 		return errors.New("no Longhorn node is left")
 	}
 
-	return err
+	return nil
+}
+
+// checkpoint copies the kinds that are large enough for a replay. It postpones the mirror's idle shutdown. It has no
+// kinds if the mirror is still listing, or follows another namespace. An interrupted mirror stops instead, so that the
+// next one can be used.
+func (m *mirror) checkpoint(namespace string) checkpoint {
+	if !m.running() || m.api.namespace != namespace {
+		return checkpoint{}
+	}
+
+	m.expiry.Reset(m.idle)
+
+	select {
+	case <-m.listed:
+	default:
+		return checkpoint{}
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	c := newCheckpoint(m.objects, m.versions)
+	if m.interrupted && len(c.versions) > 0 {
+		m.stop(errors.New("a watch was interrupted"))
+
+		return checkpoint{}
+	}
+
+	return c
 }
 
 // maxIndexAge bounds how long an unchanged state is reused. A block disk counts as failed only after some time.

@@ -44,6 +44,11 @@ func (s Source) Read(ctx context.Context, namespace string) *longhorn.State {
 		return unavailable
 	}
 
+	return a.read(ctx)
+}
+
+// read lists all objects.
+func (a api) read(ctx context.Context) *longhorn.State {
 	objects := &longhorn.Objects{Namespace: a.namespace, ReadAt: time.Now()}
 
 	var lists []listed
@@ -51,6 +56,11 @@ func (s Source) Read(ctx context.Context, namespace string) *longhorn.State {
 		return longhorn.Unreadable(err)
 	}
 
+	return a.liveState(ctx, objects, lists)
+}
+
+// liveState returns the state of objects that have just been read, with their age.
+func (a api) liveState(ctx context.Context, objects *longhorn.Objects, lists []listed) *longhorn.State {
 	// The data is as old as the start of the lists, unless they were slow and catchUp has applied the changes since.
 	validAt := objects.ReadAt
 	if ended := time.Now(); expiry.Age(validAt, ended) > slowRead && a.catchUp(ctx, lists) == nil {

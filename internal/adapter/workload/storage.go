@@ -41,6 +41,10 @@ func (s Storage) Fresh(ctx context.Context, namespace string) *longhorn.State {
 		return longhorn.Unreachable(err)
 	}
 
+	if clusters, hasCache := s.Clients.(Clusters); hasCache {
+		return clusters.Longhorn.Fresh(ctx, s.Cluster, namespace, source)
+	}
+
 	return source.Read(ctx, namespace)
 }
 
