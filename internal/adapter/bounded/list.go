@@ -57,6 +57,18 @@ func Pods(list Lister[*corev1.PodList], keep func(*corev1.Pod) bool) Lister[*cor
 	}
 }
 
+// Volumes wraps list to filter each page by keep.
+func Volumes(list Lister[*corev1.PersistentVolumeList], keep func(*corev1.PersistentVolume) bool) Lister[*corev1.PersistentVolumeList] {
+	return func(ctx context.Context, options metav1.ListOptions) (*corev1.PersistentVolumeList, error) {
+		page, err := list(ctx, options)
+		if err == nil {
+			page.Items = xslices.Filter(page.Items, func(pv corev1.PersistentVolume) bool { return keep(&pv) })
+		}
+
+		return page, err
+	}
+}
+
 // Pages reads a list one page at a time, and ends after an error. If a page exceeds MaxResponse, it continues with smaller ones.
 func Pages[L client.ObjectList](ctx context.Context, list Lister[L], options metav1.ListOptions) iter.Seq2[L, error] {
 	return func(yield func(L, error) bool) {

@@ -48,6 +48,22 @@ func NewStorageSource(ctx context.Context, connect func() (longhornapi.Source, e
 
 func (s *liveSource) Nodes() ([]corev1.Node, error) { return s.nodes() }
 
+func (s *liveSource) Volumes(keep func(*corev1.PersistentVolume) bool) ([]corev1.PersistentVolume, error) {
+	connection, err := s.connect()
+	if err != nil {
+		return nil, err
+	}
+
+	all := bounded.From(connection.Reader, &corev1.PersistentVolumeList{}, "")
+
+	list, err := bounded.List(s.ctx, bounded.Volumes(all, keep), metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+
+	return list.Items, nil
+}
+
 func (s *liveSource) List(into runtime.Object, selector string) error {
 	connection, err := s.connect()
 	if err != nil {

@@ -15,6 +15,9 @@ type Source interface {
 	// Nodes returns the same Nodes on each call. They must not be modified.
 	Nodes() ([]corev1.Node, error)
 
+	// Volumes returns the PersistentVolumes that keep selects, so that those of other systems need no memory.
+	Volumes(keep func(*corev1.PersistentVolume) bool) ([]corev1.PersistentVolume, error)
+
 	// List fills a list with the objects of all namespaces that match a label selector.
 	List(into runtime.Object, selector string) error
 

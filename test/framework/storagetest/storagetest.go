@@ -43,6 +43,14 @@ func (s *Source) Nodes() ([]corev1.Node, error) {
 	return list.Items, err
 }
 
+// Volumes implements storage.Source.
+func (s *Source) Volumes(keep func(*corev1.PersistentVolume) bool) ([]corev1.PersistentVolume, error) {
+	list := &corev1.PersistentVolumeList{}
+	err := s.List(list, "")
+
+	return slices.DeleteFunc(list.Items, func(pv corev1.PersistentVolume) bool { return !keep(&pv) }), err
+}
+
 // List implements storage.Source.
 func (s *Source) List(into runtime.Object, selector string) error {
 	parsed, err := labels.Parse(selector)

@@ -42,8 +42,10 @@ func (s *System) AtStake() (string, error) {
 		return "", err
 	}
 
-	volumes := &corev1.PersistentVolumeList{}
-	if err := s.source.List(volumes, ""); err != nil {
+	volumes, err := s.source.Volumes(func(pv *corev1.PersistentVolume) bool {
+		return pv.Spec.CSI != nil && strings.HasSuffix(pv.Spec.CSI.Driver, ".csi.ceph.com")
+	})
+	if err != nil {
 		return "", err
 	}
 
@@ -51,9 +53,8 @@ func (s *System) AtStake() (string, error) {
 
 	var claims []string
 
-	for _, pv := range volumes.Items {
-		onCeph := pv.Spec.CSI != nil && strings.HasSuffix(pv.Spec.CSI.Driver, ".csi.ceph.com")
-		if claim := pv.Spec.ClaimRef; onCeph && claim != nil && pv.Status.Phase != corev1.VolumeReleased {
+	for _, pv := range volumes {
+		if claim := pv.Spec.ClaimRef; claim != nil && pv.Status.Phase != corev1.VolumeReleased {
 			claims = append(claims, claim.Namespace+"/"+claim.Name)
 		}
 	}

@@ -33,16 +33,11 @@ type inventory struct {
 }
 
 func readInventory(source storage.Source, disposable []string) (found inventory, err error) {
-	volumes := &corev1.PersistentVolumeList{}
-	if err := source.List(volumes, ""); err != nil {
-		return found, err
-	}
-
-	local := slices.DeleteFunc(volumes.Items, func(pv corev1.PersistentVolume) bool {
-		return placementOf(&pv.Spec) == elsewhere || slices.Contains(disposable, pv.Spec.StorageClassName)
+	local, err := source.Volumes(func(pv *corev1.PersistentVolume) bool {
+		return placementOf(&pv.Spec) != elsewhere && !slices.Contains(disposable, pv.Spec.StorageClassName)
 	})
-	if len(local) == 0 {
-		return found, nil
+	if err != nil || len(local) == 0 {
+		return found, err
 	}
 
 	claims, err := lastingClaims(source)
