@@ -17,15 +17,11 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/stage"
 )
-
-const maxCheckRatio = 1.3
 
 // storageBench is a cluster of three nodes with a real API server, and the control-plane manager as a process with its
 // default flags.
@@ -42,11 +38,11 @@ func measureStorageReads(ctx context.Context, s sizes) ([]result, error) {
 	return withManager(ctx, stage.Options{}, func(o *operations) ([]result, error) {
 		b := &storageBench{operations: o}
 
-		if err := b.createCluster(ctx, s.volumes); err != nil {
+		if err := b.createCluster(ctx); err != nil {
 			return nil, err
 		}
 
-		check, err := b.measureCheck(ctx, s)
+		check, err := b.volumes.measureChecks(ctx, s)
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +53,7 @@ func measureStorageReads(ctx context.Context, s sizes) ([]result, error) {
 	})
 }
 
-func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
+func (b *storageBench) createCluster(ctx context.Context) error {
 	b.storage = &bootstrapv1.TalosStorage{ObjectMeta: b.meta()}
 	b.storage.Spec.ClusterName = b.key.Name
 	b.storage.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
@@ -78,46 +74,11 @@ func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 	}
 
 	// The endpoint of a cluster that has just started can still drop connections.
-	if err := retry.OnError(wait.Backoff{Steps: 5, Duration: 2 * time.Second}, func(error) bool { return true }, func() (err error) {
+	return retry.OnError(wait.Backoff{Steps: 5, Duration: 2 * time.Second}, func(error) bool { return true }, func() (err error) {
 		b.volumes, err = newVolumeCluster(ctx, config)
 
 		return err
-	}); err != nil {
-		return err
-	}
-
-	progress("creating %d volumes", volumes)
-
-	return b.volumes.createVolumes(ctx, volumes)
-}
-
-// measureCheck times the storage check that the controllers and the CLI run, against a baseline that only sends the
-// same list requests.
-func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, error) {
-	source := longhornapi.Source{Reader: b.volumes.client, Config: b.volumes.config}
-	size := 0
-	request := storage.Request{Node: "w1", Policy: storage.PolicyOf(nil)}
-
-	progress("comparing the check with bare lists")
-
-	check, bare, err := comparison{
-		subject: func() error {
-			if verdict := source.Read(ctx, request.Policy.Namespace).Reboot(request); !verdict.OK() || len(verdict.Volumes) != s.volumes {
-				return fmt.Errorf("unexpected verdict on %d volumes: %s", len(verdict.Volumes), verdict.Message())
-			}
-
-			return nil
-		},
-		baseline: func() (err error) {
-			size, err = b.volumes.bareLists(ctx)
-
-			return err
-		},
-	}.measure(s.storageRounds, 1)
-
-	return []result{ratio(fmt.Sprintf("%d volumes: fresh check", s.volumes), float64(check.time)/float64(bare.time), maxCheckRatio,
-		fmt.Sprintf("%v, bare lists %v; %.1f KB per volume", check.time.Round(time.Millisecond), bare.time.Round(time.Millisecond), float64(size)/float64(s.volumes)/1e3),
-	)}, err
+	})
 }
 
 // measureControllers makes Longhorn block a node reboot and a Machine deletion. It counts the controllers' list

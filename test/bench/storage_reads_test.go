@@ -22,7 +22,7 @@ func TestWaitingControllersMakeNoLonghornListRequests(t *testing.T) {
 
 	results, err := measureStorageReads(t.Context(), sizes{volumes: 10, storageRounds: 1, storageWait: 5 * time.Second})
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(results).To(HaveLen(4))
+	g.Expect(results).To(HaveLen(11))
 	g.Expect(named(results, "10 volumes: lists while waiting").measured).To(BeZero())
 	g.Expect(named(results, "10 volumes: lists to permit a deletion").measured).To(BeNumerically(">=", 3))
 }

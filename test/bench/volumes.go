@@ -16,7 +16,10 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
@@ -25,6 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	"sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
@@ -48,6 +52,9 @@ type volumeCluster struct {
 
 	// disks maps node names to disk UUIDs.
 	disks map[string]string
+
+	// count is the number of volumes.
+	count int
 }
 
 func newVolumeCluster(ctx context.Context, config *rest.Config) (*volumeCluster, error) {
@@ -109,8 +116,11 @@ func installCRDs(config *rest.Config) error {
 
 func volumeName(i int) string { return fmt.Sprintf("pvc-%036d", i) }
 
-// createVolumes creates attached volumes with a replica on each of the cluster's three nodes.
-func (c *volumeCluster) createVolumes(ctx context.Context, count int) error {
+// growTo creates attached volumes until there are count. Each has a PersistentVolume, and a replica on each of the
+// cluster's three nodes.
+func (c *volumeCluster) growTo(ctx context.Context, count int) error {
+	progress("creating volumes until there are %d", count)
+
 	var templates []string
 
 	for document := range strings.SplitSeq(longhornObjects, "---\n") {
@@ -125,12 +135,16 @@ func (c *volumeCluster) createVolumes(ctx context.Context, count int) error {
 	nodes := slices.Sorted(maps.Keys(c.disks))
 	volume, engine, replica := templates[0], templates[1], templates[2]
 
-	return scale.Each(ctx, count, volumeWriters, func(ctx context.Context, i int) error {
-		create := func(resource, template string, index int) error {
+	existing := c.count
+	c.count = count
+
+	return scale.Each(ctx, count-existing, volumeWriters, func(ctx context.Context, added int) error {
+		i := existing + added
+		create := func(plural, template string, index int) error {
 			values := map[string]string{"VOLUME": volumeName(i), "INDEX": strconv.Itoa(index), "NODE": nodes[index], "DISK": c.disks[nodes[index]]}
 			body := os.Expand(template, func(name string) string { return values[name] })
 
-			return c.rest.Post().AbsPath(longhornPath+resource).SetHeader("Content-Type", "application/json").Body([]byte(body)).Do(ctx).Error()
+			return c.rest.Post().AbsPath(longhornPath+plural).SetHeader("Content-Type", "application/json").Body([]byte(body)).Do(ctx).Error()
 		}
 
 		err := errors.Join(create("volumes", volume, i%len(nodes)), create("engines", engine, i%len(nodes)))
@@ -138,8 +152,25 @@ func (c *volumeCluster) createVolumes(ctx context.Context, count int) error {
 			err = errors.Join(err, create("replicas", replica, index))
 		}
 
-		return err
+		return errors.Join(err, c.client.Create(ctx, persistentVolume(volumeName(i))))
 	})
+}
+
+// persistentVolume returns what Longhorn's CSI driver provisions for a volume.
+func persistentVolume(name string) *corev1.PersistentVolume {
+	return &corev1.PersistentVolume{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{"pv.kubernetes.io/provisioned-by": longhornapi.CSIDriver}},
+		Spec: corev1.PersistentVolumeSpec{
+			Capacity:         corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("10Gi")},
+			AccessModes:      []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+			StorageClassName: "longhorn",
+			ClaimRef:         &corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "default", Name: name},
+			PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{
+				Driver: longhornapi.CSIDriver, VolumeHandle: name, FSType: "ext4",
+				VolumeAttributes: map[string]string{"dataLocality": "disabled", "numberOfReplicas": "3", "staleReplicaTimeout": "30"},
+			}},
+		},
+	}
 }
 
 func (c *volumeCluster) patch(ctx context.Context, path, patch string) error {
@@ -162,12 +193,12 @@ func (c *volumeCluster) write(ctx context.Context) error {
 	return nil
 }
 
-// bareLists fetches what a storage check reads, in pages of the same size and without decoding it. It returns the
-// number of bytes.
+// bareLists fetches Longhorn's objects as a check without a cache does, in pages of the same size and without decoding
+// them. It returns the number of bytes.
 func (c *volumeCluster) bareLists(ctx context.Context) (size int, err error) {
 	paths := []string{"/api/v1/nodes", "/api/v1/namespaces/" + longhornsim.DefaultNamespace + "/pods"}
-	for resource := range strings.FieldsSeq("settings backingimages instancemanagers shards shardgroups replicas volumes engines volumeattachments nodes") {
-		paths = append(paths, longhornPath+resource)
+	for plural := range strings.FieldsSeq("settings backingimages instancemanagers shards shardgroups replicas volumes engines volumeattachments nodes") {
+		paths = append(paths, longhornPath+plural)
 	}
 
 	for _, path := range paths {
