@@ -51,12 +51,15 @@ type mirror struct {
 	// restored etcd, the same versions stand for other changes.
 	interrupted bool
 
+	// detached has the kinds whose objects no state shares. Any other is copied before it changes.
+	detached map[collection]bool
+
 	// indexed is nil if the objects have changed since it was built.
 	indexed *longhorn.State
 }
 
 func startMirror(ctx context.Context, a api, idle time.Duration, changed func()) *mirror {
-	m := &mirror{api: a, idle: idle, changed: changed, listed: make(chan struct{}), versions: versions{}}
+	m := &mirror{api: a, idle: idle, changed: changed, listed: make(chan struct{}), versions: versions{}, detached: map[collection]bool{}}
 	m.objects.Namespace = a.namespace
 	m.objects.Cached = true
 	m.ctx, m.stop = context.WithCancelCause(ctx)
@@ -130,6 +133,11 @@ func (m *mirror) markInterrupted() {
 func (m *mirror) apply(k kind, e event) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
+	if !m.detached[k.items] {
+		k.items.detach()
+		m.detached[k.items] = true
+	}
 
 	changed, err := e.applyTo(k.items)
 	if err != nil {
@@ -208,11 +216,9 @@ func (m *mirror) state(ctx context.Context) *longhorn.State {
 		m.objects.CachedAt = time.Now()
 
 		snapshot := m.objects
-		for _, k := range kinds(&snapshot) {
-			k.items.detach()
-		}
-
 		m.indexed = longhorn.NewState(&snapshot)
+
+		clear(m.detached)
 	}
 
 	return m.indexed
