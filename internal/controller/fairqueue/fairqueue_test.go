@@ -35,7 +35,10 @@ func start(t *testing.T, concurrency int) *workers {
 	w := &workers{release: make(chan struct{}), started: map[string]int{}}
 	w.PriorityQueue, _ = options.NewQueue("", nil).(priorityqueue.PriorityQueue[reconcile.Request])
 
-	t.Cleanup(w.ShutDown)
+	t.Cleanup(func() {
+		synctest.Wait() // The priority queue can block forever if it shuts down while it hands out a request.
+		w.ShutDown()
+	})
 
 	for range options.MaxConcurrentReconciles {
 		go func() {
