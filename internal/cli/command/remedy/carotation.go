@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -84,13 +85,19 @@ func (c *Cluster) setRotation(ctx context.Context, ca secrets.CA, value string) 
 	*request.Value = value
 	delete(changed.Annotations, request.Retired)
 
-	if err := retry.OnError(WebhookRetry, apierrors.IsInternalError, func() error {
-		return c.Client.Patch(ctx, changed, client.MergeFrom(c.ControlPlane))
-	}); err != nil {
+	// Without strict validation, the CRD of an earlier release would drop the field, and accept the rest.
+	err := retry.OnError(WebhookRetry, apierrors.IsInternalError, func() error {
+		return c.Client.Patch(ctx, changed, client.MergeFrom(c.ControlPlane), client.FieldValidation(metav1.FieldValidationStrict))
+	})
+
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(err.Error(), `unknown field "spec.rotate"`):
+		return rejectf("TalosControlPlane %s has no field spec.rotate: upgrade the control-plane provider first", changed.Name)
+	default:
 		return fmt.Errorf("set spec.rotate.%s of TalosControlPlane %s: %w", request.Field, changed.Name, err)
 	}
-
-	return nil
 }
 
 // RotationApplier returns the field manager whose manifest has the request for a CA, or "". No command can change such

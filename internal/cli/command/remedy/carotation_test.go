@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
@@ -32,6 +34,25 @@ func TestRotationRequestReplacesItsStoredAnnotation(t *testing.T) {
 	g.Expect(target.Client.Get(ctx, client.ObjectKeyFromObject(tcp), stored)).To(Succeed())
 	g.Expect(stored.Spec.Rotate).To(And(HaveField("TalosCA", Not(BeEmpty())), HaveField("KubernetesCA", "")))
 	g.Expect(stored.Annotations).To(Equal(map[string]string{controlplanev1.RotateKubernetesCAAnnotation: "k"}))
+}
+
+// The API server drops an unknown field unless the request is strict.
+func TestRotationRequestFailsWithTheCRDOfAnEarlierRelease(t *testing.T) {
+	target := newTarget()
+	target.Confirm = func(context.Context, consent.Set) error { return nil }
+	target.Client = interceptor.NewClient(target.Client.(client.WithWatch), interceptor.Funcs{
+		Patch: func(_ context.Context, _ client.WithWatch, _ client.Object, _ client.Patch, options ...client.PatchOption) error {
+			if (&client.PatchOptions{}).ApplyOptions(options).FieldValidation != metav1.FieldValidationStrict {
+				return nil
+			}
+
+			return apierrors.NewBadRequest(`strict decoding error: unknown field "spec.rotate"`)
+		},
+	})
+
+	rotate, _ := (&remedy.Rotation{}).Requests()
+	_, err := rotate(target, t.Context(), "")
+	NewWithT(t).Expect(err).To(MatchError(ContainSubstring("upgrade the control-plane provider")))
 }
 
 // The next apply would bring the earlier value back, and so start another rotation.
