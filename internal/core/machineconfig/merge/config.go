@@ -35,9 +35,9 @@ type document struct {
 	base config.Document
 	// reached is set once a patch or deletion touches the document.
 	reached bool
-	// leaves and encoded cache the current content. They are nil until computed.
-	leaves  []Leaf
-	encoded []byte
+	// leaves, encoded and masked cache the current content. They are nil until computed.
+	leaves          []Leaf
+	encoded, masked []byte
 	// decodes is set once DecodeReached has accepted the current content.
 	decodes bool
 	// marks records the values that came from Secrets.
@@ -85,6 +85,7 @@ func (d *document) touch() {
 	d.reached = true
 	d.leaves = nil
 	d.encoded = nil
+	d.masked = nil
 	d.decodes = false
 }
 
@@ -133,9 +134,14 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 		return fmt.Errorf("the config has a %v of this kind, the patch a %v", d.plan.typ, pd.plan.typ)
 	}
 
-	var before []Leaf
+	var (
+		affected scope
+		before   []Leaf
+	)
+
 	if observe != nil {
-		before = d.flat()
+		affected = d.scopeOf(pd)
+		before = d.leavesIn(affected)
 	}
 
 	d.touch()
@@ -165,7 +171,7 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 	normalize(d.doc, pd)
 
 	if observe != nil {
-		rec.report(d.id, before, d.flat(), observe)
+		rec.report(d.id, before, d.leavesIn(affected), observe)
 	}
 
 	return nil

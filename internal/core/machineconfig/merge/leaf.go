@@ -68,18 +68,18 @@ type Leaf struct {
 func (c *Config) Leaves() []Leaf { return xslices.FlatMap(c.docs, (*document).flat) }
 
 // LeavesOf lists every leaf of one document as it is encoded.
-func LeavesOf(doc config.Document) []Leaf { return flatten(IDOf(doc), doc, nil) }
+func LeavesOf(doc config.Document) []Leaf { return flatten(IDOf(doc), doc, nil, nil) }
 
 // flat returns the document's leaves, cached until the next change. Callers must not modify the result.
 func (d *document) flat() []Leaf {
 	if d.leaves == nil {
-		d.leaves = flatten(d.id, d.doc, d.marks)
+		d.leaves = flatten(d.id, d.doc, d.marks, nil)
 	}
 
 	return d.leaves
 }
 
-func flatten(id ID, doc config.Document, marked marks) []Leaf {
+func flatten(id ID, doc config.Document, marked marks, only scope) []Leaf {
 	root := reflect.ValueOf(doc).Elem()
 
 	p, err := planFor(root.Type())
@@ -88,7 +88,7 @@ func flatten(id ID, doc config.Document, marked marks) []Leaf {
 	}
 
 	f := flattener{id: id, leaves: make([]Leaf, 0, 16), marks: marked}
-	f.value(root, p, secretsOf(doc))
+	f.value(root, p, secretsOf(doc), only)
 
 	return f.leaves
 }
@@ -125,7 +125,7 @@ func (f *flattener) atField(token string, visit func()) {
 	f.path = f.path[:length]
 }
 
-func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
+func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode, only scope) {
 	switch p.shape {
 	case shapePointer:
 		if v.IsNil() {
@@ -134,9 +134,9 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 			return
 		}
 
-		f.value(v.Elem(), p.elem, secrets)
+		f.value(v.Elem(), p.elem, secrets, only)
 	case shapeStruct:
-		f.structure(v, p, secrets)
+		f.structure(v, p, secrets, only)
 	case shapeMap:
 		if v.Len() == 0 {
 			f.leaf("{}", nil)
@@ -144,8 +144,8 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 			return
 		}
 
-		for _, key := range sortedKeys(v) {
-			f.atField(key.String(), func() { f.value(v.MapIndex(key), p.elem, secrets.element(key.String())) })
+		for _, key := range keysIn(v, only) {
+			f.atField(key.String(), func() { f.value(v.MapIndex(key), p.elem, secrets.element(key.String()), nil) })
 		}
 	case shapeList:
 		if v.Len() == 0 {
@@ -155,7 +155,7 @@ func (f *flattener) value(v reflect.Value, p *plan, secrets *secretNode) {
 		}
 
 		for i := range v.Len() {
-			f.atField(strconv.Itoa(i), func() { f.value(v.Index(i), p.elem, secrets.element("")) })
+			f.atField(strconv.Itoa(i), func() { f.value(v.Index(i), p.elem, secrets.element(""), nil) })
 		}
 	case shapeFreeForm:
 		object, _ := reflect.TypeAssert[meta.Unstructured](v)
@@ -182,8 +182,8 @@ func (f *flattener) scalar(v reflect.Value, p *plan, secrets *secretNode) {
 	f.leaf(text, secrets)
 }
 
-func (f *flattener) structure(v reflect.Value, p *plan, secrets *secretNode) {
-	before := len(f.leaves)
+func (f *flattener) structure(v reflect.Value, p *plan, secrets *secretNode, only scope) {
+	empty := true
 
 	for i := range p.fields {
 		fp := &p.fields[i]
@@ -193,10 +193,14 @@ func (f *flattener) structure(v reflect.Value, p *plan, secrets *secretNode) {
 			continue
 		}
 
-		f.atField(fp.name, func() { f.value(fv, fp.plan, secrets.child(fp.name)) })
+		empty = false
+
+		if within, selected := only[fp.name]; selected || only == nil {
+			f.atField(fp.name, func() { f.value(fv, fp.plan, secrets.child(fp.name), within) })
+		}
 	}
 
-	if len(f.leaves) == before {
+	if empty {
 		f.leaf("{}", nil)
 	}
 }

@@ -15,6 +15,10 @@ import (
 func (c *Config) EncodeMasked() ([]byte, error) { return c.joinDocuments((*document).encodeMasked) }
 
 func (d *document) encodeMasked() ([]byte, error) {
+	if d.masked != nil {
+		return d.masked, nil
+	}
+
 	secrets := map[string]bool{}
 
 	for _, leaf := range d.flat() {
@@ -31,6 +35,8 @@ func (d *document) encodeMasked() ([]byte, error) {
 	if encoded, err = maskYAML(encoded, secrets); err != nil {
 		return nil, &Error{Index: -1, ID: d.id, Err: fmt.Errorf("cannot be masked: %w", err)}
 	}
+
+	d.masked = encoded
 
 	return encoded, nil
 }

@@ -8,6 +8,13 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 )
 
+// isNormalized reports whether normalize may change the document.
+func isNormalized(doc config.Document) bool {
+	_, isHostname := doc.(*network.HostnameConfigV1Alpha1)
+
+	return isHostname
+}
+
 // normalize resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that
 // sets only `hostname: w1` would otherwise produce a config that Talos rejects.
 func normalize(doc config.Document, pd *patchDocument) {

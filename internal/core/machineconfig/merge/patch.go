@@ -45,6 +45,11 @@ func (p *Patch) Documents() []PatchDocument {
 	})
 }
 
+// IDs returns the IDs of the patch's documents in order.
+func (p *Patch) IDs() []ID {
+	return xslices.Map(p.documents, func(d *patchDocument) ID { return d.id })
+}
+
 func (d *patchDocument) checkDeletion(del Deletion, empty config.Document) error {
 	_, named := empty.(config.NamedDocument)
 

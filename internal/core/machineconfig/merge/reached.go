@@ -114,7 +114,7 @@ func (c *Config) ReachedPointers(id ID) []string {
 	}
 
 	f := flattener{id: id, items: true, leaves: make([]Leaf, 0, 16)}
-	f.value(root, p, nil)
+	f.value(root, p, nil, nil)
 
 	return xslices.Map(f.leaves, func(leaf Leaf) string { return leaf.Pointer })
 }

@@ -4,6 +4,7 @@ package merge
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -66,4 +67,33 @@ func TestReusedDocumentIsDecodedAgainOnlyAfterAChange(t *testing.T) {
 	_, err := c.Delete(id, "/portSelector/protocol", nil)
 	check.NoError(t, err)
 	check.ErrorContains(t, c.DecodeReached(id), "Protocol")
+}
+
+// Two machines can have the same value, of which only one takes it from a Secret.
+func TestReuseMasksOnlyTheConfigsOwnSecrets(t *testing.T) {
+	base := generated(t, machine.TypeWorker)
+
+	merged := func(secrets []string) *Config {
+		patch, err := LoadSecret([]byte("machine: {sysctls: {a: hidden}}"), secrets)
+		check.NoError(t, err)
+
+		c := New(base)
+		mustApply(t, c, patch, nil)
+
+		return c
+	}
+
+	variants := [][]string{nil, {"/machine/sysctls/a"}}
+
+	for _, earlier := range variants {
+		previous := merged(earlier)
+		encodeMasked(t, previous)
+
+		for _, later := range variants {
+			c := merged(later)
+			c.Reuse(previous)
+			check.Equal(t, encodeMasked(t, merged(later)), encodeMasked(t, c))
+			check.Equal(t, later == nil, strings.Contains(encodeMasked(t, c), "hidden"))
+		}
+	}
 }
