@@ -107,7 +107,7 @@ func (r *Reader) settings(ctx context.Context, namespace string) (Settings, erro
 
 // Observe returns the inputs of one machine, given the control-plane machines of its cluster.
 func (s Settings) Observe(subject Subject, controlPlanes []machineconfig.Peer) Observed {
-	seen := Observed{Subject: subject, Generations: map[machineconfig.ObjectKey]int64{}, settings: s}
+	seen := Observed{Subject: subject, Generations: make(map[machineconfig.ObjectKey]int64, len(s.Patches)), settings: s}
 
 	for _, peer := range controlPlanes {
 		// The Machines of a control plane converge on one spec, which their own TalosConfigs may not have yet.

@@ -52,7 +52,7 @@ func (r *render) check(merged *merge.Config) error {
 	r.machine = rules.Machine{
 		Talos: talos, Contract: r.in.Contract, KubernetesVersion: r.in.Machine.KubernetesVersion, ControlPlane: r.in.Machine.ControlPlane,
 		Platform: r.platform(), Base: r.provider.Documents(), Policy: rules.Policy{Strict: r.in.Strict},
-		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: runningDocuments(r.in.Running), FirstInstall: r.in.FirstInstall,
+		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: r.in.runningDocuments(), FirstInstall: r.in.FirstInstall,
 		Proposed: r.in.Proposed, Descriptive: r.in.Descriptive, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
 		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
 		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents, TalosAssumed: r.talosVersion() == "",

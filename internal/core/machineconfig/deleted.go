@@ -53,7 +53,7 @@ func (r *render) lastDeletionAfterAnotherPatch() int {
 	for i, each := range slices.Backward(r.edits) {
 		losesValues := func(earlier edit) bool { return !earlier.deletes && each.deletesFrom(earlier.source) }
 
-		if slices.ContainsFunc(r.edits[:i], losesValues) {
+		if each.deletes && slices.ContainsFunc(r.edits[:i], losesValues) {
 			return i
 		}
 	}

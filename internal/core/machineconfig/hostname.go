@@ -16,8 +16,6 @@ import (
 
 var hostnameConfig = merge.ID{Kind: network.HostnameKind}
 
-func isHostname(document merge.PatchDocument) bool { return document.ID == hostnameConfig }
-
 // settleHostname resolves conflicts between the ways to set a hostname, which Talos rejects in combination. A legacy
 // hostname from a patch removes the generated HostnameConfig, but not one that the user wrote. A remaining
 // HostnameConfig removes the stableHostname feature of contracts 1.2 to 1.11.

@@ -80,6 +80,9 @@ type Input struct {
 	// render differently, so Fingerprint needs it too. It holds secrets.
 	Running []byte
 
+	// RunningCache, which may be nil, saves decoding the documents that nodes have in common. It never changes the result.
+	RunningCache *RunningCache
+
 	// FirstInstall is set for the config that a new machine boots from. What is certain to fail is then an error, unless
 	// the object that causes it is in InUse.
 	FirstInstall bool

@@ -161,7 +161,7 @@ func WithoutAwaited(in Input) (Input, []Awaited) {
 	in.Patches = slices.Clone(in.Patches)
 
 	for at, patch := range in.Patches {
-		if !slices.ContainsFunc(applied, func(other *Patch) bool { return other.object == patch.object }) {
+		if len(patch.fields) == 0 || !slices.ContainsFunc(applied, func(other *Patch) bool { return other.object == patch.object }) {
 			continue
 		}
 

@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
+
+	"github.com/siderolabs/gen/xslices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
@@ -36,7 +39,9 @@ type Patch struct {
 	emptied   map[int][]string // pointers of the empty strings in each document
 	warnings  []string
 	warned    []Warned
-	size      func() int // of the documents as JSON
+	nodeName  string         // that the documents without references or placeholders set
+	hostnames []values.Field // the fields with placeholders that set a hostname
+	size      func() int     // of the documents as JSON
 	err       error
 }
 
@@ -74,6 +79,8 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	}
 
 	patch.objects = sortedObjects(patch.objects)
+	patch.nodeName = rules.NodeName(talosDocuments(patch.documents...))
+	patch.hostnames = xslices.Filter(patch.allFields(), func(field values.Field) bool { return strings.HasSuffix(field.Pointer, "/hostname") })
 
 	patch.err = errors.Join(slices.Concat(errs, patch.checkDeletions(), patch.checkDeletionValues())...)
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -185,29 +184,32 @@ func (r *render) machineWithNodeName(nodeName string) string {
 
 	host, _, _ := strings.Cut(nodeName, ".")
 
-	fields := xslices.FlatMap(r.in.Patches, (*Patch).allFields)
-	hostnames := xslices.Filter(fields, func(field values.Field) bool { return strings.HasSuffix(field.Pointer, "/hostname") })
+	hostnames := xslices.FlatMap(r.in.Patches, func(patch *Patch) []values.Field { return patch.hostnames })
 
 	naming := xslices.Filter(r.in.Patches, func(patch *Patch) bool {
-		name, _, _ := strings.Cut(rules.NodeName(talosDocuments(patch.documents...)), ".")
+		name, _, _ := strings.Cut(patch.nodeName, ".")
 
 		return name == host
 	})
 
+	in := *r.in
+
+	applies := func(patch *Patch) bool {
+		targeted, _ := patch.targets(&in)
+
+		return targeted || slices.Contains(in.TalosConfig.Spec.PatchRefs, bootstrapv1.PatchReference{Name: patch.object.Name})
+	}
+
+	expandsToHost := func(field values.Field) bool {
+		first, _, _ := strings.Cut(field.Expand(in.value), ".")
+
+		return strings.EqualFold(first, host)
+	}
+
 	for _, peer := range r.in.Machines {
-		in := r.inputOf(peer)
-		applies := func(patch *Patch) bool {
-			targeted, _ := patch.targets(&in)
-
-			return targeted || slices.Contains(peer.TalosConfig.Spec.PatchRefs, bootstrapv1.PatchReference{Name: patch.object.Name})
-		}
-
-		byValue := slices.ContainsFunc(hostnames, func(field values.Field) bool {
-			first, _, _ := strings.Cut(field.Expand(in.value), ".")
-
-			return strings.EqualFold(first, host)
-		})
-		mayHaveName := byValue || slices.ContainsFunc(naming, applies)
+		in.Machine = peer.Machine
+		in.TalosConfig = peer.TalosConfig
+		mayHaveName := slices.ContainsFunc(hostnames, expandsToHost) || slices.ContainsFunc(naming, applies)
 
 		if peer.Machine.Name != r.in.Machine.Name && mayHaveName && rules.NodeName(r.configOf(peer)) == nodeName {
 			return peer.Machine.Name
@@ -232,18 +234,4 @@ func withoutUnresolved(in *Input) []*Patch {
 	}
 
 	return patches
-}
-
-// runningDocuments parses a node's config. It returns nil if that is empty or has a kind that this release lacks.
-func runningDocuments(running []byte) []config.Document {
-	if len(running) == 0 {
-		return nil
-	}
-
-	provider, err := configloader.NewFromBytes(running)
-	if err != nil {
-		return nil
-	}
-
-	return provider.Documents()
 }

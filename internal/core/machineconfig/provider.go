@@ -36,7 +36,7 @@ func (in *Input) ownLabels() map[string]string {
 }
 
 func (in *Input) runsLabel(key, value string) bool {
-	documents := runningDocuments(in.Running)
+	documents := in.runningDocuments()
 	machine, _ := merge.Legacy(documents)
 	labels := machine.MachineNodeLabels
 

@@ -3,13 +3,13 @@
 package machineconfig
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -44,6 +44,22 @@ type Config struct {
 
 	merged  *merge.Config
 	patches []*Patch
+
+	// node is what the config was validated for.
+	node nodeState
+}
+
+// nodeState is the part of an Input that changes along a node's upgrade path.
+type nodeState struct {
+	talos, kubernetes string
+	running           []byte
+}
+
+// IsFor reports whether the config's Input gives this config with the versions and the running config too.
+func (c Config) IsFor(talos version.Talos, kubernetes string, running []byte) bool {
+	sameVersions := c.node.talos == talos.String() && c.node.kubernetes == kubernetes
+
+	return c.merged != nil && sameVersions && len(running) > 0 && bytes.Equal(c.node.running, running)
 }
 
 // Warned is a rule that warns about an object. The source is zero if no single object is responsible.
@@ -96,6 +112,10 @@ func renderConfig(in *Input) (Config, error) {
 		return Config{}, err
 	}
 
+	// The provenance refers to the input, and must not keep a chain of earlier configs alive.
+	r.previous = in.Previous.merged
+	in.Previous = Config{}
+
 	merged, provenance, err := r.mergeLayers()
 	if err != nil {
 		return Config{}, err
@@ -104,7 +124,6 @@ func renderConfig(in *Input) (Config, error) {
 	r.warnOfDeletedSettings()
 	r.warnOfMissingInstaller(merged)
 	r.warnOfUnsuitableInstaller(merged)
-	merged.Reuse(in.Previous.merged)
 
 	if err = r.check(merged); err != nil {
 		return Config{}, err
@@ -132,6 +151,7 @@ func renderConfig(in *Input) (Config, error) {
 		Provenance: provenance,
 		merged:     merged,
 		patches:    r.patches,
+		node:       nodeState{r.talosVersion(), in.Machine.KubernetesVersion, in.Running},
 	}, nil
 }
 
@@ -164,6 +184,9 @@ type render struct {
 	patches  []*Patch
 	warnings []string
 	warned   []Warned
+
+	// previous is the config of Input.Previous, or nil.
+	previous *merge.Config
 
 	// machine is the context for the validation rules.
 	machine rules.Machine
@@ -271,7 +294,7 @@ func deletionEdit(source Source, id merge.ID, pointer string) edit {
 func mergeEdit(source Source, patch *merge.Patch) edit {
 	return edit{
 		source:  source,
-		touches: xslices.Map(patch.Documents(), func(document merge.PatchDocument) merge.ID { return document.ID }),
+		touches: patch.IDs(),
 		apply:   func(merged *merge.Config, observer merge.Observer) error { return merged.Apply(patch, observer) },
 	}
 }
@@ -279,6 +302,8 @@ func mergeEdit(source Source, patch *merge.Patch) edit {
 // addPatches resolves the references of the patches, and appends their documents and deletions to the edits.
 func (r *render) addPatches(patches []*Patch) error {
 	var errs []error
+
+	r.edits = slices.Grow(r.edits, len(patches))
 
 	references := r.in.References
 	references.reserved = reservedNames(r.in.Cluster.Name, r.in.ClusterConfig)
@@ -308,8 +333,8 @@ func (r *render) addPatches(patches []*Patch) error {
 				continue
 			}
 
-			r.userHostname = r.userHostname || slices.ContainsFunc(document.Documents(), isHostname)
 			e := mergeEdit(patch.source(documentPath(i)), document)
+			r.userHostname = r.userHostname || slices.Contains(e.touches, hostnameConfig)
 			e.patch = patch
 			e.emptied = patch.emptied[i]
 			e.fields = patch.fields[i]
@@ -348,6 +373,8 @@ func (r *render) mergeOnce() (*merge.Config, *Provenance, error) {
 	if err := r.settle(merged); err != nil {
 		return nil, nil, err
 	}
+
+	merged.Reuse(r.previous)
 
 	if provenance != nil {
 		for _, source := range r.intentionallyIneffective() {

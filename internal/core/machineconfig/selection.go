@@ -226,7 +226,7 @@ func selectPatches(in *Input) ([]*Patch, error) {
 	var (
 		errs     []error
 		selected = map[Layer][]*Patch{}
-		byName   = make(map[string]*Patch, len(in.Patches))
+		byName   = map[string]*Patch{}
 		refs     = in.TalosConfig.Spec.PatchRefs
 	)
 
@@ -235,15 +235,15 @@ func selectPatches(in *Input) ([]*Patch, error) {
 			continue
 		}
 
-		byName[patch.object.Name] = patch
-
 		ok, err := patch.targets(in)
 		if err != nil {
 			errs = append(errs, patch.fault("spec", err))
 		}
 
 		referenced := slices.ContainsFunc(refs, func(ref bootstrapv1.PatchReference) bool { return ref.Name == patch.object.Name })
-		if ok && !referenced {
+		if referenced {
+			byName[patch.object.Name] = patch
+		} else if ok {
 			layer := Layer(patch.object.Spec.Layer)
 			selected[layer] = append(selected[layer], patch)
 		}

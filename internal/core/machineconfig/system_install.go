@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
@@ -19,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expression"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/memo"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -208,7 +210,7 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 		field = "disk"
 	}
 
-	match, err := expression.ParseSelector(selector, celenv.DiskLocator())
+	match, err := installSelectors.Parse([]byte(selector), parseDiskSelector)
 	if err != nil {
 		return renderError(source, field, invalidSelectorError(err))
 	}
@@ -250,4 +252,11 @@ func selectorUnsupportedError(contract version.Contract) error {
 
 func kernelArgsUnsupportedError(contract version.Contract) error {
 	return fmt.Errorf("config contract %s does not support kernel arguments: put them into spec.talos.schematic.extraKernelArgs of the TalosClusterConfig", contract)
+}
+
+// installSelectors saves parsing the same selector for each machine of a pool. A selector is short, and no secret.
+var installSelectors = memo.New[cel.Expression](64)
+
+func parseDiskSelector(text []byte) (cel.Expression, error) {
+	return expression.ParseSelector(string(text), celenv.DiskLocator())
 }

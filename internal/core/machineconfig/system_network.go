@@ -188,7 +188,7 @@ func (r *render) addEndpointSANs() {
 	hosts = slices.Compact(hosts)
 
 	if len(r.in.Running) > 0 {
-		running, _ := merge.Legacy(runningDocuments(r.in.Running))
+		running, _ := merge.Legacy(r.in.runningDocuments())
 		hosts = slices.DeleteFunc(hosts, func(host string) bool { return !slices.Contains(running.MachineCertSANs, host) })
 	}
 

@@ -39,7 +39,7 @@ func (r *render) addPermanentTaints() {
 	taints := r.in.Machine.workerTaints(clusterv1.MachineTaintPropagationAlways)
 
 	if len(taints) > 0 && len(r.in.Running) > 0 {
-		running := runningDocuments(r.in.Running)
+		running := r.in.runningDocuments()
 		taints = slices.DeleteFunc(taints, func(taint clusterv1.MachineTaint) bool { return !registers(running, taint) })
 	}
 

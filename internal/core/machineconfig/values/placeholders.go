@@ -150,6 +150,13 @@ func (f Field) Accepts(value string) error {
 
 // Expand replaces each placeholder once, so that a value is never searched for further ones.
 func (f Field) Expand(lookup Lookup) string {
+	// Most fields are one placeholder, and a check for a shared hostname expands them for every pair of machines.
+	if len(f.Names) == 1 && len(f.Text) == len("$()")+len(f.Names[0]) {
+		value, _ := lookup(f.Names[0])
+
+		return value
+	}
+
 	return placeholder.ReplaceAllStringFunc(f.Text, func(match string) string {
 		value, _ := lookup(match[len("$(") : len(match)-len(")")])
 
