@@ -7,10 +7,9 @@ import (
 	"slices"
 	"sync"
 
-	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
-	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+	"github.com/siderolabs/talos/pkg/machinery/config/container"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -24,32 +23,36 @@ type comparison struct {
 	// before and after are nil if machinery cannot load the config, for example because a field is newer than this build.
 	before, after config.Config
 
-	beforeValues, afterValues values
+	// values returns what Talos reads in each config, or nil twice unless both load. Many changes do not need them.
+	values func() (before, after values)
 
 	// mayMove is false if nothing is removed. It saves the search for moved settings.
 	mayMove bool
-
-	// respelled returns the running and the desired config in Talos' own encoding.
-	respelled func() (Config, Config)
 }
 
 const clusterName = "/K8sClusterConfig/ClusterName"
 
 func newComparison(running, desired Config, talos version.Talos, node Node) *comparison {
 	c := &comparison{running: running, desired: desired, talos: talos, node: node, before: running.load(), after: desired.load()}
-	c.respelled = sync.OnceValues(func() (Config, Config) { return running.respelled(), desired.respelled() })
-
-	if c.loaded() {
-		c.beforeValues = c.valuesOf(c.before)
-		c.afterValues = c.valuesOf(c.after)
-
-		// A worker only displays the cluster's name, which configs from before Talos 1.8 lack.
-		if running.isWorker() && c.beforeValues[clusterName] == "" {
-			c.afterValues[clusterName] = ""
-		}
-	}
+	c.values = sync.OnceValues(c.readValues)
 
 	return c
+}
+
+func (c *comparison) readValues() (before, after values) {
+	if !c.loaded() {
+		return nil, nil
+	}
+
+	before = c.valuesOf(c.before)
+	after = c.valuesOf(c.after)
+
+	// A worker only displays the cluster's name, which configs from before Talos 1.8 lack.
+	if c.running.isWorker() && before[clusterName] == "" {
+		after[clusterName] = ""
+	}
+
+	return before, after
 }
 
 // valuesOf returns the values that Talos reads. A worker reads no control-plane keys, though shared templates set them.
@@ -65,21 +68,21 @@ func (c *comparison) valuesOf(loaded config.Config) values {
 
 // ReadDifferently returns the accessors whose values differ between two configs, such as "/K8sNodeConfig/Taints/gpu".
 func ReadDifferently(a, b Config, talos version.Talos) []string {
-	c := newComparison(a, b, talos, Node{})
+	before, after := newComparison(a, b, talos, Node{}).values()
 
-	return slices.Compact(slices.Sorted(slices.Values(c.beforeValues.differences(c.afterValues))))
+	return slices.Compact(slices.Sorted(slices.Values(before.differences(after))))
 }
 
 func (c *comparison) loaded() bool { return c.before != nil && c.after != nil }
 
 // load parses the config with Talos' machinery. It returns nil if that fails, or if there is no machine section.
 func (c Config) load() config.Config {
-	encoded, err := c.encode()
-	if err != nil {
+	documents := xslices.Map(c.documents, (*document).load)
+	if slices.Contains(documents, nil) {
 		return nil
 	}
 
-	loaded, err := configloader.NewFromBytes(encoded)
+	loaded, err := container.New(documents...)
 	if err != nil || loaded.Machine() == nil {
 		return nil
 	}
@@ -94,7 +97,8 @@ func (c *comparison) matters(change Change, r rule) bool {
 		return c.alters(change)
 	}
 
-	running, desired := c.respelled()
+	running := c.running.respelled(change.Kind, c.before)
+	desired := c.desired.respelled(change.Kind, c.after)
 
 	return len(compare(nil, change, running.Value(change), desired.Value(change))) > 0 && !c.onlyMoves(change)
 }
@@ -111,25 +115,16 @@ func (c *comparison) onlyMoves(change Change) bool {
 	return known && len(affected) > 0 && !slices.ContainsFunc(affected, c.differs)
 }
 
-// respelled returns the config in Talos' own encoding, which has one spelling for each value and omits empty lists. It
-// returns the config itself if machinery cannot load it.
-func (c Config) respelled() Config {
-	provider, ok := c.load().(machineryconfig.Provider)
-	if !ok {
+// respelled returns the config's documents of a kind in Talos' own encoding, given the result of load. It returns the
+// config itself if machinery cannot load it.
+func (c Config) respelled(kind string, loaded config.Config) Config {
+	if loaded == nil {
 		return c
 	}
 
-	encoded, err := provider.EncodeBytes(encoder.WithComments(encoder.CommentsDisabled))
-	if err != nil {
-		return c
-	}
+	ofKind := xslices.Filter(c.documents, func(d *document) bool { return d.kind == kind })
 
-	respelled, err := Parse(encoded)
-	if err != nil {
-		return c
-	}
-
-	return respelled
+	return Config{documents: xslices.Map(ofKind, (*document).respell)}
 }
 
 // alters reports whether a change makes Talos read different values, and returns true if that is unknown. Spelling out
@@ -157,11 +152,15 @@ func (c *comparison) affected(change Change) (paths []string, known bool) {
 		return nil, false
 	}
 
-	return slices.Concat(c.beforeValues.differences(c.valuesOf(made)), c.afterValues.differences(c.valuesOf(undone))), true
+	before, after := c.values()
+
+	return slices.Concat(before.differences(c.valuesOf(made)), after.differences(c.valuesOf(undone))), true
 }
 
 func (c *comparison) differs(path string) bool {
-	return !reflect.DeepEqual(c.beforeValues[path], c.afterValues[path])
+	before, after := c.values()
+
+	return !reflect.DeepEqual(before[path], after[path])
 }
 
 func (c *comparison) lists(change Change) (before, after []any) {

@@ -6,13 +6,13 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/maesh-dev/ichor/internal/core/text/memo"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -22,33 +22,29 @@ const legacyKind = "Config"
 // Config is a parsed machine config. It is untyped, so that it can hold a node's fields that this build lacks.
 type Config struct {
 	source    []byte
-	documents []document
-}
-
-type document struct {
-	kind, name string
-	fields     map[string]any
+	documents []*document
 }
 
 // Parse reads a multi-document machine config.
-func Parse(source []byte) (Config, error) {
-	config := Config{source: source}
-	decoder := yaml.NewDecoder(bytes.NewReader(source))
+func Parse(source []byte) (Config, error) { return Parser{}.Parse(source) }
 
-	for {
-		var fields map[string]any
+// Parser parses each distinct document of many configs once, and holds their secrets. It is safe for concurrent use.
+// The zero value keeps nothing.
+type Parser struct {
+	documents *memo.Cache[[]*document]
+}
 
-		switch err := decoder.Decode(&fields); {
-		case errors.Is(err, io.EOF):
-			return config, nil
-		case err != nil:
-			return Config{}, errors.New("the machine config is not valid YAML")
-		case len(fields) > 0:
-			kind, _ := fields["kind"].(string)
-			name, _ := fields["name"].(string)
-			config.documents = append(config.documents, document{cmp.Or(kind, legacyKind), name, fields})
-		}
+// NewParser returns a Parser that keeps the most recent documents.
+func NewParser() Parser { return Parser{memo.New[[]*document](memo.Documents)} }
+
+// Parse reads a multi-document machine config.
+func (p Parser) Parse(source []byte) (Config, error) {
+	documents, err := memo.ParseStream(p.documents, source, parseDocuments)
+	if err != nil {
+		return Config{}, errors.New("the machine config is not valid YAML")
 	}
+
+	return Config{source: source, documents: documents}, nil
 }
 
 // InstallerImage returns the installer image, or an empty string if the config has none.
@@ -106,7 +102,7 @@ func (c Config) text(kind string, path ...string) string {
 }
 
 func (c Config) index(kind, name string) int {
-	return slices.IndexFunc(c.documents, func(d document) bool { return d.kind == kind && d.name == name })
+	return slices.IndexFunc(c.documents, func(d *document) bool { return d.kind == kind && d.name == name })
 }
 
 func (c Config) fields(kind, name string) map[string]any {
@@ -136,11 +132,11 @@ func (c Config) with(change Change, other Config) Config {
 
 	switch whole := len(change.Path) == 0; {
 	case !whole && i >= 0:
-		documents[i].fields = copyField(documents[i].fields, fields, change.Path)
+		documents[i] = &document{kind: change.Kind, name: change.Name, fields: copyField(documents[i].fields, fields, change.Path)}
 	case whole && i >= 0 && fields == nil:
 		documents = slices.Delete(documents, i, i+1)
 	case whole && i < 0:
-		documents = append(documents, document{change.Kind, change.Name, fields})
+		documents = append(documents, &document{kind: change.Kind, name: change.Name, fields: fields})
 	}
 
 	return Config{documents: documents}

@@ -65,9 +65,7 @@ var notes = []struct {
 	},
 	{
 		installSettings,
-		func(c *comparison, _ Change) bool {
-			return c.changesValue("/Machine/Install/Disk") || c.changesValue("/Machine/Install/Zero")
-		},
+		(*comparison).changesInstallDisk,
 		"Talos stays on its disk, because only a first install reads the install disk and wipe. To move it, replace the Machine",
 	},
 	{
@@ -85,9 +83,22 @@ func editsLonghornDefaults(_ *comparison, change Change) bool {
 
 func (c *comparison) setsHugePages(Change) bool { return c.changesValue("nr_hugepages") }
 
+// changesInstallDisk reports whether a first install would use another disk, or wipe it differently.
+func (c *comparison) changesInstallDisk(Change) bool {
+	if !c.loaded() {
+		return false
+	}
+
+	changed := installValuesOf(c.before).differences(installValuesOf(c.after))
+
+	return slices.Contains(changed, "/Machine/Install/Disk") || slices.Contains(changed, "/Machine/Install/Zero")
+}
+
 // changesValue reports whether Talos reads another value at a path with the suffix, whichever document sets it.
 func (c *comparison) changesValue(suffix string) bool {
-	return slices.ContainsFunc(c.beforeValues.differences(c.afterValues), func(path string) bool { return strings.HasSuffix(path, suffix) })
+	before, after := c.values()
+
+	return slices.ContainsFunc(before.differences(after), func(path string) bool { return strings.HasSuffix(path, suffix) })
 }
 
 func (c *comparison) onControlPlane(Change) bool { return !c.desired.isWorker() }
@@ -95,13 +106,17 @@ func (c *comparison) onControlPlane(Change) bool { return !c.desired.isWorker() 
 func (c *comparison) movesKubePrism(change Change) bool {
 	const port = "/K8sKubePrismConfig/Port"
 
-	return c.onControlPlane(change) && c.beforeValues[port] != c.afterValues[port]
+	before, after := c.values()
+
+	return c.onControlPlane(change) && before[port] != after[port]
 }
 
 // switchesOff returns a condition that holds if a value is true only in the running config of a control-plane node.
 func switchesOff(path string) func(*comparison, Change) bool {
 	return func(c *comparison, change Change) bool {
-		return c.onControlPlane(change) && c.beforeValues[path] == true && c.afterValues[path] != true
+		before, after := c.values()
+
+		return c.onControlPlane(change) && before[path] == true && after[path] != true
 	}
 }
 

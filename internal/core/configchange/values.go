@@ -4,9 +4,9 @@ package configchange
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
@@ -42,6 +42,17 @@ func valuesOf(c config.Config, talos version.Talos) values {
 	return v
 }
 
+// installValuesOf returns only the install settings of valuesOf, which is much slower.
+func installValuesOf(c config.Config) values {
+	install := c.Machine().Install()
+
+	v := values{}
+	v.read("/Machine/Install", reflect.ValueOf(&install).Elem())
+	v.readInstall(c)
+
+	return v
+}
+
 // readInstall stores the install settings under the same paths, whether machine.install or a document sets them.
 func (v values) readInstall(c config.Config) {
 	const disk = "/Machine/Install/Disk"
@@ -69,9 +80,10 @@ func (v values) read(path string, value reflect.Value) {
 	case v.readMeaning(path, value):
 	case kind == reflect.Interface && of.NumMethod() > 0:
 		v[path] = true
+		value = withCompiledDefaults(value)
 
-		for method := range of.Methods() {
-			v.call(path+"/"+method.Name, value.MethodByName(method.Name))
+		for _, method := range accessorsOf(of) {
+			v.call(path+"/"+method.Name, value.Method(method.Index))
 		}
 	case kind == reflect.Slice && of.Elem().Kind() == reflect.Interface:
 		for i, item := range value.Seq2() {
@@ -94,9 +106,25 @@ func (v values) read(path string, value reflect.Value) {
 func (v values) call(path string, method reflect.Value) {
 	defer func() { _ = recover() }()
 
-	if method.Type().NumIn() == 0 && method.Type().NumOut() > 0 {
-		v.read(path, method.Call(nil)[0])
+	v.read(path, method.Call(nil)[0])
+}
+
+// accessors holds the result of accessorsOf for each of machinery's interfaces.
+var accessors sync.Map
+
+// accessorsOf returns the methods of an interface that take nothing and return a value.
+func accessorsOf(of reflect.Type) []reflect.Method {
+	known, found := accessors.Load(of)
+	if !found {
+		known = slices.DeleteFunc(slices.Collect(of.Methods()), func(method reflect.Method) bool {
+			return method.Type.NumIn() > 0 || method.Type.NumOut() == 0
+		})
+		accessors.Store(of, known)
 	}
+
+	methods, _ := known.([]reflect.Method)
+
+	return methods
 }
 
 // nameOf returns ":NAME" for a named document, or "". It keeps different documents at the same list position apart.
@@ -109,7 +137,19 @@ func nameOf(item reflect.Value) string {
 }
 
 func (v values) differences(other values) []string {
-	paths := slices.AppendSeq(slices.Collect(maps.Keys(v)), maps.Keys(other))
+	var paths []string
 
-	return slices.DeleteFunc(paths, func(path string) bool { return reflect.DeepEqual(v[path], other[path]) })
+	for path, value := range v {
+		if !reflect.DeepEqual(value, other[path]) {
+			paths = append(paths, path)
+		}
+	}
+
+	for path, value := range other {
+		if _, compared := v[path]; !compared && value != nil {
+			paths = append(paths, path)
+		}
+	}
+
+	return paths
 }

@@ -29,6 +29,12 @@ type Subject struct {
 	Input    machineconfig.Input
 	InputErr error
 
+	// Rendered is the result of Input if the caller has it, which may save a render.
+	Rendered machineconfig.Config
+
+	// Parser, which is optional, saves parsing the documents that configs have in common. It never changes the result.
+	Parser configchange.Parser
+
 	// Fingerprint is that of Input. Revision identifies the inputs of the whole cluster.
 	Fingerprint string
 	Revision    nodeops.Revision
@@ -104,7 +110,7 @@ func newAssessor(subject Subject) *assessor {
 		return a
 	}
 
-	a.active, err = configchange.Parse(a.Node.Active)
+	a.active, err = a.Parser.Parse(a.Node.Active)
 	if err != nil {
 		a.Problem = nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to read the node's config: %v", err)
 	}
@@ -203,12 +209,17 @@ func (a *assessor) render(talos version.Talos) (machineconfig.Config, error) {
 		return machineconfig.Config{}, a.InputErr
 	}
 
-	input := a.Input
-	input.Talos = talos
-	input.Running = a.Node.Active
+	var err error
+
+	config := a.Rendered
+	if !config.IsFor(talos, a.Input.Machine.KubernetesVersion, a.Node.Active) {
+		input := a.Input
+		input.Talos = talos
+		input.Running = a.Node.Active
+		config, err = machineconfig.Render(input)
+	}
 
 	// Add the provider ID to the bytes only. config.Hash identifies the desired state, and must not change with that ID.
-	config, err := machineconfig.Render(input)
 	config.Bytes = machineconfig.WithProviderID(config.Bytes, a.Node.Active, a.ProviderID)
 
 	return config, err

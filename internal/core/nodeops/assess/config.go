@@ -88,7 +88,7 @@ func (a *assessor) keepsAdoptedConfig() bool {
 
 // compare parses the desired config, and sets a.changes to its differences from the active config.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
-	desired, err := configchange.Parse(rendered)
+	desired, err := a.Parser.Parse(rendered)
 	if err != nil {
 		return desired, err
 	}
@@ -100,7 +100,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	}
 
 	// Only the config that is staged for the next boot may differ. Overwriting that interrupts nothing (Immediate).
-	persistent, err := configchange.Parse(a.Node.Persistent)
+	persistent, err := a.Parser.Parse(a.Node.Persistent)
 	if err != nil {
 		return desired, err
 	}
@@ -223,8 +223,8 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 
 // changedManifests returns the IDs of the inline and extra manifests that differ between the running config and another.
 func (a *assessor) changedManifests(config []byte) []string {
-	running, _ := configchange.Parse(a.Node.Active) // both configs have been compared, so they parse
-	next, _ := configchange.Parse(config)
+	running, _ := a.Parser.Parse(a.Node.Active) // both configs have been compared, so they parse
+	next, _ := a.Parser.Parse(config)
 
 	return xslices.Map(configchange.ChangedManifests(running, next, a.running), func(m configchange.ManifestChange) string { return m.ID })
 }

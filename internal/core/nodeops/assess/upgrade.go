@@ -142,7 +142,7 @@ func (a *assessor) checkPath(settings machineconfig.Talos) (version.Talos, error
 // is specified, its schematic. An image that the user put into the config overrides all of these, and installer then
 // sets target.Schematic to that image's schematic.
 func (a *assessor) installer(config []byte, target *nodeops.System) (string, error) {
-	desired, err := configchange.Parse(config)
+	desired, err := a.Parser.Parse(config)
 	if err != nil {
 		return "", err
 	}
@@ -250,7 +250,7 @@ const argumentsIgnoredByGRUB = "a node that boots with GRUB ignores extraKernelA
 // ignoredArguments reports whether the target's schematic changes kernel arguments that the node's boot loader will not
 // use, and whether the upgrade changes nothing else. Both are false unless the content of both schematics is known.
 func (a *assessor) ignoredArguments(settings machineconfig.Talos, config []byte, target version.Talos) (ignored, only bool) {
-	desired, err := configchange.Parse(config)
+	desired, err := a.Parser.Parse(config)
 	if err != nil || a.Node.UKI || desired.GRUBUsesImageArgs(target) {
 		return false, false
 	}
