@@ -31,7 +31,7 @@ type comparison struct {
 
 // compareSets compares the machines of a Cluster in two sets that have the same machines.
 //
-// Comparing one machine takes about 25 ms. The workers of a MachineDeployment differ only in their names, which reach
+// Comparing one machine takes milliseconds. The workers of a MachineDeployment differ only in their names, which reach
 // the config only as the hostname. So one is compared for all of them, unless the change touches its name.
 func compareSets(before, after *manifest.Set, cluster *clusterv1.Cluster) comparison {
 	all := subjectsIn(after, cluster)

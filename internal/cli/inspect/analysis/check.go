@@ -164,9 +164,11 @@ func (fs *Findings) unknownClusterHint(target bootstrapv1.ClusterTargeting, name
 
 // selectsAnyMachine reports whether an object applies to any of the machines. Invalid selectors are reported elsewhere.
 func selectsAnyMachine(subjects []*inventory.Subject, namespace string, clusters bootstrapv1.ClusterTargeting, machines bootstrapv1.MachineTargeting, role bootstrapv1.MachineRole) bool {
+	selects := targeting.Machines(machines)
+
 	return slices.ContainsFunc(subjects, func(subject *inventory.Subject) bool {
 		inCluster, clusterErr := targeting.Cluster(clusters, namespace, subject.Cluster)
-		selected, machineErr := targeting.Machine(machines, subject.Machine.Labels)
+		selected, machineErr := selects(subject.Machine.Labels)
 		hasRole := role == "" || role == subject.Machine.Role()
 
 		return cmp.Or(clusterErr, machineErr) == nil && inCluster && selected && hasRole

@@ -19,9 +19,9 @@ import (
 )
 
 // checkVersions warns of a pinned installer, an impossible upgrade or version skew. rendered must have provenance.
-func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory.Result) {
+func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory.Result, parser configchange.Parser) {
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
-	config, configErr := configchange.Parse(rendered.Bytes)
+	config, configErr := parser.Parse(rendered.Bytes)
 
 	if err := cmp.Or(settingsErr, configErr); err != nil {
 		fs.AddRender(subject, err)

@@ -52,10 +52,12 @@ type diffSide struct {
 	rolledOut string
 
 	result inventory.Result
+	parser configchange.Parser
 	notes  []string
 }
 
-func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffSide, error) {
+// renderSide renders and parses a machine's config.
+func renderSide(renderer *inventory.Renderer, parser configchange.Parser, subject *inventory.Subject) (diffSide, error) {
 	rendered, err := renderer.Render(subject, true)
 	if err != nil {
 		return diffSide{input: machineconfig.Input{ClusterConfig: rendered.ClusterConfig, Machine: subject.Machine}, renderErr: err}, err
@@ -63,15 +65,15 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 
 	masked, maskErr := rendered.Masked()
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
-	side := diffSide{input: rendered.Input, talos: settings, config: rendered.Bytes, result: rendered, rebootWaits: rebootWaits(subject)}
+	side := diffSide{input: rendered.Input, talos: settings, config: rendered.Bytes, result: rendered, parser: parser, rebootWaits: rebootWaits(subject)}
 	side.prunes = subject.ControlPlane != nil && ptr.Deref(subject.ControlPlane.Spec.NodeOperations.PruneManifests, false)
 
 	for _, missing := range rendered.Missing {
 		side.notes = append(side.notes, fmt.Sprintf("%s %s %s", missing.Ref, missing.Field, missing.Message))
 	}
 
-	side.parsed, _ = configchange.Parse(side.config) // It parses if the masked one does.
-	side.masked, err = configchange.Parse(masked)
+	side.parsed, _ = parser.Parse(side.config) // It parses if the masked one does.
+	side.masked, err = parser.Parse(masked)
 	side.pinned = assess.PinnedInstallerOf(side.masked, settings)
 
 	return side, errors.Join(maskErr, settingsErr, err)
@@ -81,6 +83,8 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous configchange.Config) MachineDiff {
 	running.Input = s.input
 	running.InputErr = s.renderErr
+	running.Rendered = s.result.Config
+	running.Parser = s.parser
 	running.Stops = s.stops
 	running.Input.Running = running.Node.Active
 

@@ -38,6 +38,7 @@ type fileSide struct {
 	checks *Findings
 
 	renderer *inventory.Renderer
+	parser   configchange.Parser
 	node     func(manifest.Ref) MachineDiff
 }
 
@@ -51,7 +52,7 @@ func newFileSide(found *Findings, subjects []*inventory.Subject, complete bool) 
 }
 
 func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
-	rendered, err := renderSide(s.renderer, subject)
+	rendered, err := renderSide(s.renderer, s.parser, subject)
 	s.AddRender(subject, err)
 
 	if s.node != nil {
@@ -89,6 +90,8 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c.editedTemplates = editedTemplates(c.before.set, c.after.set)
 	c.keepEndpoints()
 	c.before.renderer.Stored = true
+	c.before.parser = configchange.NewParser()
+	c.after.parser = c.before.parser
 	c.after.node = after.Node
 	c.servedWorkers = after.ServedWorkers
 	c.after.renderer.Pair(c.before.renderer)

@@ -15,7 +15,7 @@ import (
 // parseNode returns a node's config and Talos version. It returns false if either, or the desired config, is invalid.
 func (s diffSide) parseNode(node nodeops.Node) (configchange.Config, version.Talos, bool) {
 	talos, versionErr := version.ParseTalos(node.Version)
-	running, configErr := configchange.Parse(node.Active)
+	running, configErr := s.parser.Parse(node.Active)
 
 	return running, talos, s.renderErr == nil && versionErr == nil && configErr == nil
 }

@@ -18,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 )
@@ -74,7 +75,7 @@ func secretApp(release string) []string {
 }
 
 func rendered(g Gomega, side Side) diffSide {
-	result, err := renderSide(inventory.NewRenderer(side.Findings.Set()), side.Subjects[0])
+	result, err := renderSide(inventory.NewRenderer(side.Findings.Set()), configchange.Parser{}, side.Subjects[0])
 	g.Expect(err).NotTo(HaveOccurred())
 
 	return result

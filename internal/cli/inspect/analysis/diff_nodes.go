@@ -27,6 +27,7 @@ import (
 // CompareWithNodes compares each Machine's desired config with what its node runs. An unreachable node is a finding.
 func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventory.Subject, found *Findings) ([]MachineDiff, error) {
 	renderer := inventory.NewRenderer(found.set)
+	parser := configchange.NewParser()
 
 	pool := talos.NewPool(talos.Options{})
 	clusters := map[string]*talos.Nodes{}
@@ -58,7 +59,7 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 
 		node, probeErr := clusters[subject.Cluster.Name].Probe(ctx, subject.Ref.Name)
 		state, stateErr := nodeops.StateOf(machine)
-		desired, renderErr := renderSide(renderer, subject)
+		desired, renderErr := renderSide(renderer, parser, subject)
 
 		if err := cmp.Or(probeErr, stateErr, renderErr); err != nil {
 			found.AddRender(subject, err)

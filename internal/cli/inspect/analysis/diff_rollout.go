@@ -202,7 +202,7 @@ func (c *fileComparison) addKeptMachines(diff *MachineDiff, old, subject *invent
 		kept.Machine.KubernetesVersion = subject.ControlPlane.Spec.Version
 	}
 
-	side, _ := renderSide(c.after.renderer, &kept) // The forecast reports an error.
+	side, _ := renderSide(c.after.renderer, c.after.parser, &kept) // The forecast reports an error.
 	running := side.diffFromFiles(subject.Ref, before)
 
 	onlyNew := slices.DeleteFunc(diff.Changes, func(change FieldDiff) bool {

@@ -21,7 +21,7 @@ import (
 func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, previousInputs string) []manifest.Ref {
 	subject.Running = previous
 
-	desired, renderErr := renderSide(inventory.NewRenderer(set), subject)
+	desired, renderErr := renderSide(inventory.NewRenderer(set), configchange.Parser{}, subject)
 	before, parseErr := configchange.Parse(previous)
 
 	if renderErr != nil || parseErr != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
@@ -167,9 +168,12 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 	}
 
 	names := []string{}
+	parser := configchange.NewParser()
 
-	for _, subject := range subjects {
-		rendered, err := renderer.Render(subject, true)
+	for outcome := range renderer.RenderAll(subjects, true) {
+		subject := outcome.Subject
+		rendered := outcome.Result
+
 		found.AddSamples(rendered)
 
 		for _, missing := range rendered.Missing {
@@ -177,15 +181,15 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 			found.Add(Finding{Severity: SeverityWarning, Object: &missing.Ref, Path: missing.Field, Message: missing.Message, Absent: absent}, "")
 		}
 
-		if err != nil {
-			found.AddRender(subject, err)
+		if outcome.Err != nil {
+			found.AddRender(subject, outcome.Err)
 
 			continue
 		}
 
 		names = append(names, subject.Machine.Name)
 		found.AddWarnings(subject, rendered)
-		found.checkVersions(subject, rendered)
+		found.checkVersions(subject, rendered, parser)
 		found.checkReleases(subject, rendered)
 		found.checkHost(subject, rendered)
 		found.checkReplicas(subject, rendered)

@@ -4,6 +4,7 @@ package inventory
 
 import (
 	"fmt"
+	"sync"
 
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
@@ -33,6 +34,9 @@ type bundle struct {
 	// supplied holds the user-provided CA Secrets.
 	supplied  []*corev1.Secret
 	throwaway bool
+
+	// checked has the contracts for which content is valid.
+	checked sync.Map
 }
 
 // bundleOf returns the secrets bundle of the machine's cluster. It prefers the controller-managed Secret, then the
@@ -169,10 +173,24 @@ func bundleError(secret string, err error) error {
 	}
 }
 
+func (b *bundle) check(contract version.Contract) error {
+	if _, valid := b.checked.Load(contract.String()); valid {
+		return nil
+	}
+
+	if err := secrets.Check(b.content, contract); err != nil {
+		return bundleError(secrets.BundleName(b.cluster.Name), err)
+	}
+
+	b.checked.Store(contract.String(), true)
+
+	return nil
+}
+
 // prepare generates a throwaway bundle or validates a provided one.
 func (b *bundle) prepare(contract version.Contract) error {
 	if !b.throwaway {
-		return bundleError(secrets.BundleName(b.cluster.Name), secrets.Check(b.content, contract))
+		return b.check(contract)
 	}
 
 	if b.content != nil {

@@ -42,6 +42,10 @@ type Renderer struct {
 
 	// counterpart is the other side of a comparison. It supplies the Secrets and ConfigMaps that only it has.
 	counterpart *manifest.Set
+
+	// previous is the last config that rendered. The next one probably shares most documents with it.
+	previous machineconfig.Config
+	running  *machineconfig.RunningCache
 }
 
 // Result is the rendered config of a machine.
@@ -89,6 +93,7 @@ type MissingInput struct {
 // NewRenderer returns a Renderer for the set's machines.
 func NewRenderer(set *manifest.Set) *Renderer {
 	r := &Renderer{set: set, patches: map[string][]*machineconfig.Patch{}, bundles: map[manifest.Ref]*bundle{}, ownBundles: map[manifest.Ref]*bundle{}}
+	r.running = machineconfig.NewRunningCache()
 
 	for _, patch := range set.TalosConfigPatches {
 		r.patches[patch.Namespace] = append(r.patches[patch.Namespace], machineconfig.ParsePatch(patch))
@@ -115,6 +120,17 @@ func (r *Renderer) Pair(other *Renderer) {
 
 // AllPatches returns the parsed patches by namespace.
 func (r *Renderer) AllPatches() map[string][]*machineconfig.Patch { return r.patches }
+
+// Render renders the config of one machine, and with provenance the source of each value. With Samples or AllowMissing,
+// examples stand in for an unassigned endpoint and addresses. machineconfig.Errors splits the error.
+func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
+	result, err := r.renderWithSamples(subject, provenance)
+	if err == nil {
+		r.previous = result.Config
+	}
+
+	return result, err
+}
 
 func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 	namespace := subject.Ref.Namespace
@@ -158,7 +174,9 @@ func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 	input.Contract = contract
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
 	input.Provenance = provenance
+	input.Previous = r.previous
 	input.Running = subject.Running
+	input.RunningCache = r.running
 	input.Machines = subject.Machines
 	input.Strict = !r.set.Live && !r.Stored
 	input.Proposed = r.Proposed && !r.set.Live
@@ -176,6 +194,7 @@ func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 	}
 
 	err = r.renderWithPlaceholders(render, input, refs, &result)
+	result.Input.Previous = result.Config
 
 	return result, err
 }

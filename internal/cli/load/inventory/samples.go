@@ -28,9 +28,8 @@ type Sample struct {
 // maxMixedClaims is how many of a machine's address claims can differ in their IP family.
 const maxMixedClaims = 4
 
-// Render renders the config of one machine, and with provenance the source of each value. With Samples or AllowMissing,
-// examples stand in for an unassigned endpoint and addresses. machineconfig.Errors splits the error.
-func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
+// renderWithSamples renders with the examples that Samples and AllowMissing permit.
+func (r *Renderer) renderWithSamples(subject *Subject, provenance bool) (Result, error) {
 	if !r.Samples && !r.AllowMissing {
 		return r.render(subject, provenance)
 	}

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 	sigsyaml "sigs.k8s.io/yaml"
 
+	"github.com/maesh-dev/ichor/internal/cli/parallel"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -59,6 +60,9 @@ type Object struct {
 
 	content map[string]any
 	node    *yaml.Node
+
+	// admitted is set once the object has passed the rules of its CRD.
+	admitted bool
 }
 
 // At returns the location of a field, or of its closest existing ancestor.
@@ -112,18 +116,9 @@ func (d Document) parse() (*yaml.Node, error) {
 
 // parse returns the objects of all valid documents.
 func (f file) parse(namespace string) ([]*Object, error) {
-	var (
-		all  []*Object
-		errs []error
-	)
+	found, err := parallel.Map(Split(f.name, f.data), func(document Document) ([]*Object, error) { return parse(document, namespace) })
 
-	for _, document := range Split(f.name, f.data) {
-		found, err := parse(document, namespace)
-		all = append(all, found...)
-		errs = append(errs, err)
-	}
-
-	return all, errors.Join(errs...)
+	return slices.Concat(found...), err
 }
 
 // decode returns the document's syntax tree and its JSON.

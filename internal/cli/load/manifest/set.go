@@ -158,6 +158,8 @@ func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 			set.files = append(set.files, input.name)
 		}
 
+		admitAll(objects, rules)
+
 		for _, object := range objects {
 			if object.GVK.Group == "kustomize.config.k8s.io" {
 				kustomizations = append(kustomizations, input.name)
@@ -236,7 +238,7 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 	}
 
 	if k.strict {
-		findings, err := rules.Check(object.content)
+		findings, err := object.admit(rules)
 		if err != nil {
 			return err
 		}
