@@ -16,7 +16,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/memo"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -84,7 +86,15 @@ type Options struct {
 	Worker bool
 	// Node selects a node in the output of talosctl get machineconfig.
 	Node string
+	// Cache, which may be nil, saves decoding the documents that several conversions have in common.
+	Cache *Cache
 }
+
+// Cache holds decoded documents, with their secrets.
+type Cache = memo.Cache[*merge.Patch]
+
+// NewCache returns an empty Cache.
+func NewCache() *Cache { return memo.New[*merge.Patch](memo.Documents) }
 
 // Result is the output of Convert.
 type Result struct {
@@ -184,6 +194,7 @@ func (c *converter) parse(documents []Document) []*source {
 		padded := append(bytes.Repeat([]byte("\n"), document.LinesBefore), document.Data...)
 
 		s := &source{place: Place{File: document.File, Index: document.Index, Line: 1}, data: padded, policy: rules.Policy{Allowed: c.options.Allow}}
+		s.cache = c.options.Cache
 		s.running = c.options.Running && !c.options.FromFile
 		s.done = !s.parse(padded)
 		c.out.Comments = c.out.Comments || s.comments || document.Commented

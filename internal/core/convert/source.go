@@ -40,6 +40,7 @@ type source struct {
 	// pruned is set once root no longer matches the text that it was parsed from.
 	pruned bool
 	data   []byte
+	cache  *Cache
 	// quoted is set if the document is the content of a quoted string, whose lines are not lines of the file.
 	quoted bool
 	// running is set if a node runs the document, so that Talos has accepted its syntax and its keys.
@@ -202,7 +203,7 @@ var errTemplate = errors.New("contains template braces ({{ }}): render the templ
 // decode loads the document as Talos would.
 func (s *source) decode() (*merge.Patch, error) {
 	if !s.pruned {
-		return merge.Load(s.data)
+		return s.cache.Parse(s.data, merge.Load)
 	}
 
 	// The encoder drops the tags of the nodes that it is given, which tell a null from a string.
@@ -211,7 +212,7 @@ func (s *source) decode() (*merge.Patch, error) {
 		return nil, err
 	}
 
-	return merge.Load(data)
+	return s.cache.Parse(data, merge.Load)
 }
 
 // report records a finding as an error or a warning, depending on the policy.

@@ -356,7 +356,7 @@ func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 		return
 	}
 
-	patch, err := merge.Load(data)
+	patch, err := w.s.cache.Parse(data, merge.Load)
 	if err != nil || len(patch.Documents()) != 1 || patch.Documents()[0].Document == nil {
 		w.s.addError("", 0, fmt.Sprintf("cannot be decoded by Talos after conversion: %v", err))
 

@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"runtime/debug"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
@@ -20,6 +22,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
+
+// adoptGCPercent trades memory for time. All configs stay in memory, and at Go's default the garbage collector takes a
+// quarter of the time to scan them again and again.
+const adoptGCPercent = 300
 
 // AdoptOptions configure the adopt command.
 type AdoptOptions struct {
@@ -70,6 +76,10 @@ func (o *AdoptOptions) Run(ctx context.Context) (err error) {
 
 	if o.Allow, err = input.ParseAllowed(o.Allowed); err != nil {
 		return err
+	}
+
+	if os.Getenv("GOGC") == "" {
+		defer debug.SetGCPercent(debug.SetGCPercent(adoptGCPercent))
 	}
 
 	nodes, notes, err := o.read(ctx)

@@ -3,7 +3,6 @@
 package adopt
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -20,6 +19,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/parallel"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/scaffold"
@@ -58,29 +58,34 @@ func (f *Folder) manifests() []byte {
 	return stream
 }
 
-// add adds a file. Each ConfigMap gets its own file, because it holds what is too long to read among the other objects.
-func (f *Folder) add(name, comment string, objects ...any) error {
+// unencodedFile is the content of one file of a Folder.
+type unencodedFile struct {
+	name, comment string
+	objects       []any
+}
+
+// filesFor returns a file with the objects, after one for each ConfigMap, which holds what is too long to read there.
+func filesFor(name, comment string, objects ...any) []unencodedFile {
 	var (
+		files  []unencodedFile
 		others []any
-		errs   []error
 	)
 
 	for _, object := range objects {
 		if configMap, ok := object.(*corev1.ConfigMap); ok {
-			errs = append(errs, f.encode("configmap-"+configMap.Name+".yaml", "", configMap))
+			files = append(files, unencodedFile{name: "configmap-" + configMap.Name + ".yaml", objects: []any{configMap}})
 		} else {
 			others = append(others, object)
 		}
 	}
 
-	return errors.Join(append(errs, f.encode(name, comment, others...))...)
+	return append(files, unencodedFile{name, comment, others})
 }
 
-func (f *Folder) encode(name, comment string, objects ...any) error {
-	content, err := yamlsyntax.MarshalReadable(objects...)
-	f.Files = append(f.Files, scaffold.File{Name: name, Content: append([]byte(comment), content...)})
+func (f unencodedFile) encode() (scaffold.File, error) {
+	content, err := yamlsyntax.MarshalReadable(f.objects...)
 
-	return err
+	return scaffold.File{Name: f.name, Content: append([]byte(f.comment), content...)}, err
 }
 
 // folder returns the manifests that adopt the nodes as TalosHosts.
@@ -88,10 +93,10 @@ func (model *Model) folder() (*Folder, error) {
 	folder := &Folder{}
 	controlPlanes, workers := withRole(model.Members, true), withRole(model.Members, false)
 
-	errs := []error{folder.add("cluster.yaml", "", slices.Concat(model.cluster(controlPlanes), model.Shared, model.newWorkers(workers))...)}
+	files := filesFor("cluster.yaml", "", slices.Concat(model.cluster(controlPlanes), model.Shared, model.newWorkers(workers))...)
 
 	controlPlaneMachines := xslices.FlatMap(controlPlanes, func(m *Member) []any { return model.machine(m, Platform(controlPlanes)) })
-	errs = append(errs, folder.add(ControlPlaneMachinesFile, applyOnceComment, controlPlaneMachines...))
+	files = append(files, filesFor(ControlPlaneMachinesFile, applyOnceComment, controlPlaneMachines...)...)
 
 	for _, m := range model.Members {
 		host := model.host(m)
@@ -110,7 +115,7 @@ func (model *Model) folder() (*Folder, error) {
 			objects = append(objects, model.machine(m, Platform([]*Member{m}))...)
 		}
 
-		errs = append(errs, folder.add(fmt.Sprintf("host-%s.yaml", m.Name), comment, objects...))
+		files = append(files, filesFor(fmt.Sprintf("host-%s.yaml", m.Name), comment, objects...)...)
 	}
 
 	bundle, err := secrets.Decode([]byte(model.Bundle.StringData[secrets.BundleKey]), nil)
@@ -119,9 +124,14 @@ func (model *Model) folder() (*Folder, error) {
 	}
 
 	folder.KubernetesCA = *bundle.Certs.K8s
+
+	if folder.Files, err = parallel.Map(files, unencodedFile.encode); err != nil {
+		return nil, err
+	}
+
 	folder.Secrets, err = yamlsyntax.MarshalReadable(append([]any{model.Bundle}, model.Secrets...)...)
 
-	return folder, errors.Join(append(errs, err)...)
+	return folder, err
 }
 
 // ReferenceTo returns a reference to an object.

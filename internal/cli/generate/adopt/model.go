@@ -19,6 +19,8 @@ import (
 	clusterctlv1 "sigs.k8s.io/cluster-api/cmd/clusterctl/api/v1alpha3"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/parallel"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
@@ -65,19 +67,14 @@ type Model struct {
 
 // Analyze returns the model of a cluster, or everything that is wrong with its nodes.
 func Analyze(nodes []Node, options Options) (*Model, error) {
-	model := &Model{Options: options}
+	shared := caches{parser: configchange.NewParser(), running: machineconfig.NewRunningCache(), conversions: convert.NewCache()}
 
-	var errs []error
-
-	for _, node := range nodes {
-		member, err := load(node, options)
-		model.Members = append(model.Members, member)
-		errs = append(errs, err)
-	}
-
-	if err := errors.Join(errs...); err != nil {
+	members, err := parallel.Map(nodes, func(node Node) (*Member, error) { return load(node, options, shared) })
+	if err != nil {
 		return nil, err
 	}
+
+	model := &Model{Options: options, Members: members}
 
 	if err := checkCluster(model.Members); err != nil {
 		return nil, err
@@ -134,27 +131,38 @@ func (model *Model) nameMembers() {
 func (model *Model) reduce() error {
 	model.chooseContracts()
 
-	var errs []error
-
-	for i, m := range model.Members {
-		result, err := m.convert(model.Options, m.Contract)
-		if err == nil {
-			m.Kubernetes = result.Whole.Kubernetes
-			m.settings, err = settingsOf(result)
-		}
-
-		if err == nil && m.ControlPlane && result.Whole.Bundle == nil {
-			err = m.errorf("has placeholders instead of the cluster's secrets: pass the rendered config, or read the nodes with --talosconfig")
-		}
-
-		errs = append(errs, err)
-
-		if err == nil && i == 0 {
-			model.setClusterValues(result)
-		}
+	first, firstErr := model.Members[0].reduce(model.Options)
+	if firstErr == nil {
+		model.setClusterValues(first)
 	}
 
-	return cmp.Or(errors.Join(errs...), model.checkKubernetes())
+	othersErr := parallel.Each(model.Members[1:], func(m *Member) error {
+		_, err := m.reduce(model.Options)
+
+		return err
+	})
+
+	return cmp.Or(errors.Join(firstErr, othersErr), model.checkKubernetes())
+}
+
+// reduce sets the member's Kubernetes version and settings.
+func (m *Member) reduce(options Options) (*convert.Result, error) {
+	result, err := m.convert(options, m.Contract)
+	if err != nil {
+		return nil, err
+	}
+
+	m.Kubernetes = result.Whole.Kubernetes
+
+	if m.settings, err = settingsOf(result); err != nil {
+		return nil, err
+	}
+
+	if m.ControlPlane && result.Whole.Bundle == nil {
+		return nil, m.errorf("has placeholders instead of the cluster's secrets: pass the rendered config, or read the nodes with --talosconfig")
+	}
+
+	return result, nil
 }
 
 func (model *Model) setClusterValues(result *convert.Result) {

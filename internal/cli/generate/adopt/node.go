@@ -11,7 +11,6 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/siderolink"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/installer"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -64,6 +64,7 @@ type Member struct {
 	// Objects are the node's own patch, with its ConfigMap.
 	Objects []any
 
+	caches    caches
 	provider  machineryconfig.Provider
 	running   configchange.Config
 	talos     version.Talos
@@ -82,18 +83,25 @@ type Member struct {
 	settings []setting
 }
 
+// caches hold the documents that the nodes' configs have in common, so that each is parsed once.
+type caches struct {
+	parser      configchange.Parser
+	running     *machineconfig.RunningCache
+	conversions *convert.Cache
+}
+
 func (m *Member) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: "+format, append([]any{m.Source}, args...)...)
 }
 
-func load(node Node, options Options) (*Member, error) {
-	m := &Member{Node: node, values: map[string]string{}}
+func load(node Node, options Options, shared caches) (*Member, error) {
+	m := &Member{Node: node, caches: shared, values: map[string]string{}}
 
 	if err := yamlsyntax.CheckAliases(node.Config); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Source, err)
 	}
 
-	provider, err := configloader.NewFromBytes(node.Config)
+	provider, err := machineconfig.LoadRunning(node.Config, shared.running)
 	if err != nil || provider.RawV1Alpha1() == nil || provider.Machine().Security().IssuingCA() == nil {
 		return nil, m.explainInvalid(options)
 	}
@@ -102,7 +110,7 @@ func load(node Node, options Options) (*Member, error) {
 	m.ControlPlane = provider.Machine().Type().IsControlPlane()
 
 	// Parse the raw config too, because node operations compare against that.
-	if m.running, err = configchange.Parse(node.Config); err != nil {
+	if m.running, err = shared.parser.Parse(node.Config); err != nil {
 		return nil, m.errorf("%w", err)
 	}
 
@@ -167,7 +175,7 @@ func (m *Member) convert(options Options, contract version.Contract) (*convert.R
 
 	return convert.Convert(documents, convert.Options{
 		Name: unnamedValues, Layer: bootstrapv1.PatchLayerMachine, Secrets: true, Running: true, Allow: allow, Contract: contract,
-		FromFile: m.Reported.Version == "",
+		FromFile: m.Reported.Version == "", Cache: m.caches.conversions,
 	})
 }
 

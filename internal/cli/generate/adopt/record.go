@@ -16,24 +16,28 @@ import (
 )
 
 // exemptErrors annotates the patches that cause config errors, so that the violated rules let them pass. One error can
-// hide others, so it repeats until no annotation is added.
-func (p *verifier) exemptErrors() {
-	for added := true; added; {
-		added = false
+// hide others, so it repeats until no annotation is added. It returns the configs that the nodes then get.
+func (p *verifier) exemptErrors() []renderedMember {
+	for {
+		before := p.exemptions
 		renderer := p.renderer()
 
 		for _, patch := range renderer.AllPatches()[p.model.Namespace] {
 			for _, fault := range machineconfig.Errors(patch.Check()) {
-				added = p.exempt(patch.Object().Name, annotationFor(fault.Rule), fault.Rule) || added
+				p.exempt(patch.Object().Name, annotationFor(fault.Rule), fault.Rule)
 			}
 		}
 
-		for _, m := range p.model.Members {
-			_, err := renderer.Render(p.machines[m.Name], false)
+		rendered := p.renderMembers(renderer)
 
-			for _, fault := range machineconfig.Errors(err) {
-				added = p.exempt(m.patchFor(fault.Source), annotationFor(fault.Rule), fault.Rule) || added
+		for _, each := range rendered {
+			for _, fault := range machineconfig.Errors(each.err) {
+				p.exempt(each.member.patchFor(fault.Source), annotationFor(fault.Rule), fault.Rule)
 			}
+		}
+
+		if p.exemptions == before {
+			return rendered
 		}
 	}
 }
@@ -48,12 +52,14 @@ func annotationFor(rule rules.ID) string {
 }
 
 // exemptWarnings adds the rule of each finding to its patch's accept annotation, and reports whether any was new.
-func (p *verifier) exemptWarnings(findings []*analysis.Finding) (added bool) {
+func (p *verifier) exemptWarnings(findings []*analysis.Finding) bool {
+	before := p.exemptions
+
 	for _, finding := range findings {
-		added = p.exempt(finding.Patch, bootstrapv1.AcceptAnnotation, finding.Rule) || added
+		p.exempt(finding.Patch, bootstrapv1.AcceptAnnotation, finding.Rule)
 	}
 
-	return added
+	return p.exemptions > before
 }
 
 // patchFor names the patch to annotate for a finding: its source, or else the node's most specific patch, or "".
@@ -68,18 +74,18 @@ func (m *Member) patchFor(source machineconfig.Source) string {
 	}
 }
 
-// exempt adds a rule to a patch's annotation, in the model and the loaded manifests, and reports whether it was new.
-func (p *verifier) exempt(name, annotation string, rule rules.ID) (added bool) {
+// exempt adds a rule to a patch's annotation, in the model and the loaded manifests, and counts it if it is new.
+func (p *verifier) exempt(name, annotation string, rule rules.ID) {
 	if rule.Severity() == rules.SeverityProtected || rule == rules.PlaintextSecret {
-		return false
+		return
 	}
 
 	inModel := xslices.FlatMap(p.model.Members, func(m *Member) []*bootstrapv1.TalosConfigPatch { return m.patches })
 	for _, patch := range slices.Concat(p.set.TalosConfigPatches, inModel) {
-		added = (patch.Name == name && annotate(patch, annotation, rule)) || added
+		if patch.Name == name && annotate(patch, annotation, rule) {
+			p.exemptions++
+		}
 	}
-
-	return added
 }
 
 // annotate adds a rule to an annotation, and reports whether it was missing.

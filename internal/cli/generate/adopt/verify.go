@@ -11,10 +11,12 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/parallel"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
@@ -29,17 +31,25 @@ type verifier struct {
 	// machines are the nodes by name, and templates are the machines that would be created later.
 	machines  map[string]*inventory.Subject
 	templates []*inventory.Subject
+
+	// exemptions counts the rules that exempt has added to annotations.
+	exemptions int
+}
+
+// renderedMember is the config that the manifests give a node, or why they give it none.
+type renderedMember struct {
+	member *Member
+	config []byte
+	err    error
 }
 
 func (model *Model) load(manifests []byte, schemas *admission.Rules) (*manifest.Set, error) {
 	return manifest.Load(manifest.Files{Names: []string{manifest.Stdin}, Stdin: bytes.NewReader(manifests)}, model.Namespace, schemas)
 }
 
-func (model *Model) newVerifier(manifests []byte, schemas *admission.Rules) (*verifier, error) {
-	set, err := model.load(manifests, schemas)
-	if err != nil {
-		return nil, err
-	}
+func (model *Model) newVerifier(loaded *manifest.Set) (*verifier, error) {
+	set := new(*loaded)
+	set.TalosClusterConfigs = xslices.Map(loaded.TalosClusterConfigs, (*bootstrapv1.TalosClusterConfig).DeepCopy)
 
 	// Ignore the endpoints: only new nodes get them in their certificates, so an adopted node would not change.
 	for _, config := range set.TalosClusterConfigs {
@@ -70,38 +80,52 @@ func (p *verifier) renderer() *inventory.Renderer {
 // Verify renders manifests as validate would, and compares the result with each node's config. It fails on a difference
 // that is not accepted, and on one that no running node can take.
 func (model *Model) Verify(manifests []byte, acceptedChanges []string, schemas *admission.Rules) error {
-	p, err := model.newVerifier(manifests, schemas)
+	set, err := model.load(manifests, schemas)
 	if err != nil {
 		return err
 	}
 
-	return p.check(acceptedChanges)
+	p, err := model.newVerifier(set)
+	if err != nil {
+		return err
+	}
+
+	return p.check(p.renderMembers(p.renderer()), acceptedChanges)
 }
 
 // VerifiedFolder returns a Folder that passes Verify and the validate command. acceptedChanges are the paths from
 // --accept-change. It changes the model: the nodes already run these settings, so each validation rule that they
 // violate is exempted in an annotation of the patch, and the findings become notes.
 func (model *Model) VerifiedFolder(acceptedChanges []string, schemas *admission.Rules) (*Folder, error) {
-	draft, err := model.folder()
+	folder, set, err := model.loadedFolder(schemas)
 	if err != nil {
 		return nil, err
 	}
 
-	p, err := model.newVerifier(draft.manifests(), schemas)
+	p, err := model.newVerifier(set)
 	if err != nil {
 		return nil, err
 	}
 
-	p.exemptErrors()
-
-	if err := p.check(acceptedChanges); err != nil {
+	if err := p.check(p.exemptErrors(), acceptedChanges); err != nil {
 		return nil, err
 	}
 
-	// Exempting a warning annotates a patch in the model, so the folder must then be built again.
-	folder, result, err := model.validate(schemas)
-	if err == nil && p.exemptWarnings(result.Findings) {
-		folder, result, err = model.validate(schemas)
+	// An exemption annotates a patch in the model, so the folder must then be built again.
+	if p.exemptions > 0 {
+		if folder, set, err = model.loadedFolder(schemas); err != nil {
+			return nil, err
+		}
+	}
+
+	result := analysis.Quietly(set)
+
+	if result.Valid && p.exemptWarnings(result.Findings) {
+		if folder, set, err = model.loadedFolder(schemas); err != nil {
+			return nil, err
+		}
+
+		result = analysis.Quietly(set)
 	}
 
 	for _, finding := range result.Accepted {
@@ -112,55 +136,68 @@ func (model *Model) VerifiedFolder(acceptedChanges []string, schemas *admission.
 		model.note("%s", finding)
 	}
 
-	return folder, err
-}
-
-// validate builds the folder from the model, and runs the validate command on it. Error findings become the error.
-func (model *Model) validate(schemas *admission.Rules) (*Folder, analysis.ValidateResult, error) {
-	folder, err := model.folder()
-	if err != nil {
-		return nil, analysis.ValidateResult{}, err
-	}
-
-	set, err := model.load(folder.manifests(), schemas)
-	if err != nil {
-		return nil, analysis.ValidateResult{}, err
-	}
-
-	result := analysis.Quietly(set)
-
-	return folder, result, errors.Join(xslices.Map(result.ErrorMessages(), func(finding string) error {
+	return folder, errors.Join(xslices.Map(result.ErrorMessages(), func(finding string) error {
 		return fmt.Errorf("validate would reject the manifests, so correct this with talosctl first: %s", finding)
 	})...)
 }
 
-// check renders each node's config from the manifests, and fails on differences from the running config, except for
-// acceptedChanges. A template that does not render only gets a note.
-func (p *verifier) check(acceptedChanges []string) error {
-	renderer := p.renderer()
+// loadedFolder builds the folder from the model, and loads it as the validate command would.
+func (model *Model) loadedFolder(schemas *admission.Rules) (*Folder, *manifest.Set, error) {
+	folder, err := model.folder()
+	if err != nil {
+		return nil, nil, err
+	}
 
-	for _, subject := range p.templates {
-		if _, err := renderer.Render(subject, false); err != nil {
-			p.model.note("a new Machine of %s gets no config until this is corrected: %v", subject.Ref, err)
+	set, err := model.load(folder.manifests(), schemas)
+
+	return folder, set, err
+}
+
+// renderMembers renders each node's config from the manifests.
+func (p *verifier) renderMembers(renderer *inventory.Renderer) []renderedMember {
+	var rendered []renderedMember
+
+	subjects := xslices.Map(p.model.Members, func(m *Member) *inventory.Subject { return p.machines[m.Name] })
+
+	for outcome := range renderer.RenderAll(subjects, false) {
+		rendered = append(rendered, renderedMember{p.model.Members[len(rendered)], outcome.Result.Bytes, outcome.Err})
+	}
+
+	return rendered
+}
+
+// check fails on differences between the rendered and the running configs, except for acceptedChanges. A template that
+// does not render only gets a note.
+func (p *verifier) check(rendered []renderedMember, acceptedChanges []string) error {
+	for outcome := range p.renderer().RenderAll(p.templates, false) {
+		if outcome.Err != nil {
+			p.model.note("a new Machine of %s gets no config until this is corrected: %v", outcome.Subject.Ref, outcome.Err)
 		}
 	}
 
-	var errs []error
-
+	changes, err := parallel.Map(rendered, renderedMember.changes)
 	found := &differences{nodes: map[difference][]string{}}
 
-	for _, m := range p.model.Members {
-		rendered, err := renderer.Render(p.machines[m.Name], false)
-		if err != nil {
-			errs = append(errs, m.errorf("%w%s", err, m.remedyFor(err)))
-
-			continue
-		}
-
-		errs = append(errs, found.compare(m, rendered.Bytes))
+	for i, each := range rendered {
+		found.add(each.member, changes[i])
 	}
 
-	return errors.Join(append(errs, p.model.rejectUnaccepted(found, acceptedChanges))...)
+	return errors.Join(err, p.model.rejectUnaccepted(found, acceptedChanges))
+}
+
+// changes returns the effective changes from a node's running config to the rendered one.
+func (rendered renderedMember) changes() (configchange.Changes, error) {
+	m := rendered.member
+	if rendered.err != nil {
+		return nil, m.errorf("%w%s", rendered.err, m.remedyFor(rendered.err))
+	}
+
+	desired, err := m.caches.parser.Parse(rendered.config)
+	if err != nil {
+		return nil, m.errorf("%w", err)
+	}
+
+	return configchange.Diff(m.running, desired, m.talos, configchange.Node{}).Effective(), nil
 }
 
 // remedyFor returns the advice to append to the error of a failed render.
@@ -200,13 +237,8 @@ type differences struct {
 	nodes map[difference][]string
 }
 
-func (d *differences) compare(m *Member, rendered []byte) error {
-	desired, err := configchange.Parse(rendered)
-	if err != nil {
-		return m.errorf("%w", err)
-	}
-
-	for _, change := range configchange.Diff(m.running, desired, m.talos, configchange.Node{}).Effective() {
+func (d *differences) add(m *Member, changes configchange.Changes) {
+	for _, change := range changes {
 		// Node operations leave the installer image of an adopted config alone.
 		if (configchange.Changes{change}).OnlyInstallerImage() {
 			continue
@@ -219,8 +251,6 @@ func (d *differences) compare(m *Member, rendered []byte) error {
 
 		d.nodes[each] = append(d.nodes[each], m.Source)
 	}
-
-	return nil
 }
 
 func (model *Model) rejectUnaccepted(found *differences, acceptedChanges []string) error {
