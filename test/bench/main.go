@@ -103,6 +103,7 @@ var parts = []part{
 	{"clusters", measureClusters},
 	{"hosts", measureHosts},
 	{"adopt", measureAdopt},
+	{"distinct", measureDistinct},
 	{"nodes", measureNodes},
 	{"scenario", measureScenario},
 	{"overview", inWorld(scale.Options{}, measureOverview)},
@@ -128,7 +129,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, validate, admit, operations, rollouts, upgrades, fleet, idle, tenant, silent, snapshot, bucket, clusters, hosts, adopt, nodes, scenario, overview, ui, up")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, validate, admit, operations, rollouts, upgrades, fleet, idle, tenant, silent, snapshot, bucket, clusters, hosts, adopt, distinct, nodes, scenario, overview, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -146,7 +147,7 @@ func main() {
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
-	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, idle, hosts, ui: number of nodes; rollouts also runs half and five times as many")
+	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, idle, hosts, distinct, ui: number of nodes; rollouts also runs half and five times as many")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip, also in rollouts)")
 	flag.IntVar(&s.silent, "silent", 30, "silent: number of namespaces whose nodes do not respond, which is compared with a third as many")

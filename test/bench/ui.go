@@ -45,10 +45,12 @@ var uiPages = []uiPage{
 	{name: "Source", path: "CLUSTER/machines/m-00005/sources/TalosConfigPatch/p0", panel: "values", want: "In effect"},
 	{name: "Storage", path: "CLUSTER/storage", panel: "verdicts", want: "Safe After eviction"},
 	{name: "Try a change, largest form", path: "CLUSTER/try?kind=Config", panel: "change", want: "kubelet"},
-	{
-		name: "Try a change, preview", path: "CLUSTER/try", panel: "effects", want: "FLEET of FLEET machines change",
-		form: url.Values{"name": {"trial"}, "layer": {"Cluster"}, "kind": {"KernelModuleConfig"}, "f/name": {"nvme_tcp"}},
-	},
+	previewPage,
+}
+
+var previewPage = uiPage{
+	name: "Try a change, preview", path: "CLUSTER/try", panel: "effects", want: "FLEET of FLEET machines change",
+	form: url.Values{"name": {"trial"}, "layer": {"Cluster"}, "kind": {"KernelModuleConfig"}, "f/name": {"nvme_tcp"}},
 }
 
 // uiProcess is a running ui command and the cluster that it shows.
@@ -133,7 +135,12 @@ func (p *uiProcess) start(ctx context.Context, program string) error {
 		return err
 	}
 
-	p.command = exec.CommandContext(ctx, program, "ui", "--kubeconfig", p.fleet.KubeconfigPath(), "-n", uiNamespace)
+	return p.launch(ctx, program, "--kubeconfig", p.fleet.KubeconfigPath())
+}
+
+// launch runs the ui command with the flags that name its source, and signs in.
+func (p *uiProcess) launch(ctx context.Context, program string, source ...string) error {
+	p.command = exec.CommandContext(ctx, program, append([]string{"ui", "-n", uiNamespace}, source...)...)
 	p.command.Env = withDefaultGC(os.Environ())
 	p.command.Stderr = os.Stderr
 
