@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // lesserRoles are the shipped roles of the commands that need less than the admin's.
@@ -31,8 +32,12 @@ func namingRole(command *cobra.Command) *cobra.Command {
 
 	command.RunE = func(command *cobra.Command, args []string) error {
 		err := run(command, args)
-		if !deniedByRBAC(err) {
+
+		switch denied := deniedByRBAC(err); {
+		case denied == nil:
 			return err
+		case denied.Kind == "customresourcedefinitions": // No RoleBinding grants these.
+			return fmt.Errorf("%w. This command also needs the ClusterRole ichor-controlplane-installation-reader, through a ClusterRoleBinding", err)
 		}
 
 		binding := "a RoleBinding in the namespace"
@@ -46,9 +51,13 @@ func namingRole(command *cobra.Command) *cobra.Command {
 	return command
 }
 
-// deniedByRBAC tells a missing permission from the denial of a webhook, which has no details, or of a policy, which has a cause.
-func deniedByRBAC(err error) bool {
+// deniedByRBAC returns the resource for which a permission is missing, or nil. The denial of a webhook has no details,
+// and that of a policy has a cause.
+func deniedByRBAC(err error) *metav1.StatusDetails {
 	status, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || !apierrors.IsForbidden(status) || status.ErrStatus.Details == nil || len(status.ErrStatus.Details.Causes) > 0 {
+		return nil
+	}
 
-	return ok && apierrors.IsForbidden(status) && status.ErrStatus.Details != nil && len(status.ErrStatus.Details.Causes) == 0
+	return status.ErrStatus.Details
 }

@@ -9,6 +9,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	talosclient "github.com/siderolabs/talos/pkg/machinery/client"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -114,9 +115,32 @@ func (s *Scenario) Talosctl(address string, call func(*talosclient.Client) error
 // Ichor runs a command of clusterctl-ichor against the scenario's namespace, and returns its messages and output, and
 // its exit code.
 func (s *Scenario) Ichor(args ...string) (string, int) {
+	return s.IchorWith(s.KubeconfigPath(), args...)
+}
+
+// KubeconfigOf returns the kubeconfig of a user who has only one of the shipped roles, in the scenario's namespace.
+func (s *Scenario) KubeconfigOf(role string) string {
+	s.t.Helper()
+
+	user := s.Namespace + "-" + role
+
+	s.Expect(s.Client.Create(s.Ctx, &rbacv1.RoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: role},
+		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "ichor-controlplane-" + role},
+		Subjects:   []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: user}},
+	})).To(Succeed())
+
+	kubeconfig, err := s.UserKubeconfig(user)
+	s.Expect(err).NotTo(HaveOccurred())
+
+	return kubeconfig
+}
+
+// IchorWith is Ichor with the permissions of another kubeconfig.
+func (s *Scenario) IchorWith(kubeconfig string, args ...string) (string, int) {
 	streams, _, out, _ := genericiooptions.NewTestIOStreams()
 	streams.ErrOut = out
-	exit := cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", s.KubeconfigPath(), "-n", s.Namespace}), "test", streams)
+	exit := cli.Main(slices.Concat([]string{"clusterctl-ichor"}, args, []string{"--kubeconfig", kubeconfig, "-n", s.Namespace}), "test", streams)
 
 	return out.String(), exit
 }

@@ -4,6 +4,7 @@ package admission_test
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -108,13 +109,19 @@ func (m team) run(t *testing.T, user, command string) string {
 }
 
 // The commands run in this order. Each is forbidden for the roles below its own, and does its work with its own.
-// TestEachRoleIncludesTheOneBefore covers the roles above it.
+// TestEachRoleIncludesTheOneBefore covers the roles above it, and TestRunningClusterIsRolledBackToAnEtcdSnapshot a restore.
 func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 	m := newTeam(t, "commands")
 	loss := consents.Question{Kind: consents.DataLoss, Machine: "w", Subjects: []string{"pv"}}
 	asking := patchJSON(`{"status":{"conditions":[{"type":"Held","status":"True","reason":"Held","message":%q,"lastTransitionTime":"2026-01-01T00:00:00Z"}]}}`,
 		loss.List()+", run "+loss.Command())
 	NewWithT(t).Expect(admin.Status().Patch(t.Context(), &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: m.namespace, Name: "w"}}, asking)).To(Succeed())
+
+	bucket := `{"mode":"BeforeUpgrade","s3":{"endpoint":"https://127.0.0.1:1","bucket":"snapshots","credentialsSecretRef":{"name":"bucket"}}}`
+	edit := patchJSON(`{"metadata":{"annotations":{%q:%q}},"spec":{"nodeOperations":{"etcdSnapshot":%s}}}`,
+		controlplanev1.FormerMembersAnnotation, `[{"machine":"former"}]`, bucket)
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Namespace: m.namespace, Name: "cp"}}
+	NewWithT(t).Expect(admin.Patch(t.Context(), tcp, edit)).To(Succeed())
 
 	for _, test := range []struct{ command, role, want string }{
 		{"plan", "viewer", "Cluster commands/c:"},
@@ -126,8 +133,14 @@ func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 		{"retry", "operator", "failed or postponed operation"},
 		{"accept --yes " + loss.ID(), "admin", "Stored your consent"},
 		{"validate", "admin", "valid"},
+		{"erase former --yes", "admin", "Stored your consent"},
+		{"render", "admin", "type: worker"},
+		{"explain --machine w", "admin", "set by Base layer"},
+		{"images", "admin", "kube-apiserver"},
+		{"diff", "admin", `secrets "c-talos" not found`},
 		{"enable-operations", "admin", "Enabled node operations"},
 		{"rotate-ca --yes", "admin", "Requested a rotation"},
+		{"etcd list", "admin", `secrets "bucket" not found`},
 		{"etcd snapshot", "admin", `secrets "c-talos" not found`},
 		{"replace w --yes", "admin", "Requested the replacement"},
 		{"delete-cluster --yes", "admin", "Requested the deletion"},
@@ -143,6 +156,27 @@ func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 			g.Expect(m.run(t, test.role, test.command)).To(And(ContainSubstring(test.want), Not(ContainSubstring("forbidden"))))
 		})
 	}
+}
+
+// export finds the version of each referenced kind in its CRD, which no RoleBinding lets it read.
+func TestExportNamesTheRoleThatReadsCRDs(t *testing.T) {
+	g := NewWithT(t)
+	m := newTeam(t, "export")
+	export := func(user string) string {
+		return m.run(t, user, "export --cluster c --output-dir "+filepath.Join(t.TempDir(), "c"))
+	}
+
+	g.Expect(export("nobody")).To(ContainSubstring("needs the ClusterRole ichor-controlplane-admin"))
+	g.Expect(export("admin")).To(ContainSubstring("ichor-controlplane-installation-reader, through a ClusterRoleBinding"))
+
+	create(t, &rbacv1.ClusterRoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: "test-export"}, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: "ichor-controlplane-installation-reader"},
+		Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: "admin"}},
+	})
+
+	// This suite has no infrastructure provider.
+	missing := MatchRegexp(`"simclusters[^"]*" not found`)
+	g.Eventually(export, "1m", "100ms").WithArguments("admin").Should(And(missing, Not(ContainSubstring("forbidden"))))
 }
 
 func TestEachRoleIncludesTheOneBefore(t *testing.T) {

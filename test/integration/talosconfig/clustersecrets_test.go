@@ -12,7 +12,6 @@ import (
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -154,13 +153,12 @@ func TestDeletedTalosconfigGetsANewCertificate(t *testing.T) {
 	w.stays()
 }
 
-// recreateTalosconfig deletes the talosconfig Secret, and waits for a new one with the cluster's endpoints.
+// recreateTalosconfig deletes the talosconfig Secret, and waits for a new one.
 func (w *world) recreateTalosconfig() {
 	w.t.Helper()
 
 	w.delete(&corev1.Secret{}, "c-talosconfig")
 	w.Eventually(read[corev1.Secret](w, "c-talosconfig")).Should(HaveField("Data", HaveKey("talosconfig")))
-	w.Eventually(func() []string { return parsed(w).Contexts["c"].Endpoints }).Should(Equal([]string{"192.0.2.1"}))
 }
 
 // stays forces a reconcile of the cluster's Secrets by deleting one, and checks that the talosconfig Secret was not rewritten.

@@ -27,7 +27,8 @@ import (
 
 // Restoring a healthy cluster needs a one-time confirmation, replaces every control-plane Machine, and can be resumed
 // after an interruption. A ConfigMap from before the snapshot must then exist, and a later one only in the saved copy
-// of the discarded data. The final scale-down also covers members leaving a real etcd.
+// of the discarded data. The final scale-down also covers members leaving a real etcd. The commands have only the
+// permissions of the shipped admin role.
 func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	tier.OnlyReal(t)
 
@@ -35,10 +36,12 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 
 	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
 
+	admin := s.KubeconfigOf("admin")
+	operator := s.KubeconfigOf("operator")
 	old := names(s.settled(3))
 	file := filepath.Join(t.TempDir(), "snapshot")
 	etcd := func(exit int, args ...string) string {
-		output, got := s.Ichor(slices.Concat([]string{"etcd"}, args, []string{file})...)
+		output, got := s.IchorWith(admin, slices.Concat([]string{"etcd"}, args, []string{file})...)
 		s.Expect(got).To(Equal(exit), "%s", output)
 
 		return output
@@ -51,6 +54,9 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	s.Expect(kubernetes.Create(s.Ctx, before)).To(Succeed())
 	etcd(cli.ExitFine, "snapshot")
 	s.Expect(kubernetes.Create(s.Ctx, after)).To(Succeed())
+
+	denied, _ := s.IchorWith(operator, "etcd", "restore", file)
+	s.Expect(denied).To(ContainSubstring("needs the ClusterRole ichor-controlplane-admin"))
 
 	confirmation := regexp.MustCompile(`\S+$`).FindString(strings.TrimSpace(etcd(cli.ExitFindings, "restore")))
 	s.Expect(confirmation).To(HavePrefix("--confirm="))
