@@ -195,8 +195,8 @@ func (f *flattener) structure(v reflect.Value, p *plan, secrets *secretNode, onl
 
 		empty = false
 
-		if within, selected := only[fp.name]; selected || only == nil {
-			f.atField(fp.name, func() { f.value(fv, fp.plan, secrets.child(fp.name), within) })
+		if part, listed := only[fp.name]; listed || only == nil {
+			f.atField(fp.name, func() { f.value(fv, fp.plan, secrets.child(fp.name), part.within) })
 		}
 	}
 

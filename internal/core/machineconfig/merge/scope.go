@@ -11,7 +11,10 @@ import (
 )
 
 // scope selects fields of a struct or entries of a map by name. A nil scope selects the whole value.
-type scope map[string]scope
+type scope map[string]selected
+
+// selected is a field or an entry. As a struct, it keeps kube-api-linter from following the map's type forever.
+type selected struct{ within scope }
 
 // scopeOf returns the part of the document whose leaves a patch can change. Observing only that part keeps the cost of
 // a patch independent of how many others have extended the document.
@@ -33,15 +36,15 @@ func scopeWithin(v reflect.Value, p *plan, s *presence) scope {
 		return scopeWithin(v.Elem(), p.elem, s)
 	case p.shape == shapeMap && v.Len() > 0:
 		for _, entry := range s.keys {
-			parts[entry.key] = nil
+			parts[entry.key] = selected{}
 		}
 	case p.shape == shapeStruct:
 		for _, present := range s.fields {
 			field := &p.fields[present.index]
-			parts[field.name] = nil
+			parts[field.name] = selected{}
 
 			if !field.replace && !omittedByContent(field) {
-				parts[field.name] = scopeWithin(field.at(v), field.plan, present.presence)
+				parts[field.name] = selected{scopeWithin(field.at(v), field.plan, present.presence)}
 			}
 		}
 	default:
