@@ -25,7 +25,7 @@ func (defaultOOMConfig) CgroupRankingExpression() cel.Expression { return defaul
 
 // withCompiledDefaults returns the value of an interface, or a faster one whose accessors have the same results.
 func withCompiledDefaults(value reflect.Value) reflect.Value {
-	if _, isDefault := value.Interface().(config.DefaultOOMConfig); isDefault {
+	if _, isDefault := reflect.TypeAssert[config.DefaultOOMConfig](value); isDefault {
 		return reflect.ValueOf(defaultOOMConfig{}).Convert(value.Type())
 	}
 
