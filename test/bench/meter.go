@@ -91,12 +91,10 @@ func (u usage) String() string {
 	return fmt.Sprintf("%v (per node: %v of CPU time, %.1f writes, %.1f live reads, %.1f polls)", u.took.Round(time.Millisecond), u.cpu, u.writes, u.reads, u.polls)
 }
 
-// countPolls counts the lists of volumes. Each poll of a node without data volumes has one, and no other list of resources.
-func countPolls(nodes []*talossim.Node) int { return countCalls(nodes, "State/List") }
-
-func countCalls(nodes []*talossim.Node, method string) (total int) {
+// countPolls counts the calls with which each poll begins.
+func countPolls(nodes []*talossim.Node) (total int) {
 	for _, node := range nodes {
-		total += node.CallCount(method)
+		total += node.CallCount("Version")
 	}
 
 	return total
@@ -128,7 +126,7 @@ func (m *meter) measure(ctx context.Context, name string, rollout func() error) 
 	perWorker := func(count int) float64 { return float64(count) / float64(len(m.workers)) }
 	writes := countWrites(requests)
 	used := usage{
-		took: took, cpu: ((after - before) / time.Duration(len(m.workers))).Round(10 * time.Microsecond),
+		took: took, cpu: ((after - before) / time.Duration(len(m.workers))).Round(time.Millisecond / 10),
 		writes: perWorker(writes), reads: perWorker(len(requests) - writes), polls: perWorker(polls), peakMegabytes: float64(memory.Peak) / megabyte,
 	}
 	progress("%s of %d workers: %v", name, len(m.workers), used)

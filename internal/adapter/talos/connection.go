@@ -58,7 +58,7 @@ func dial(open Dialer, address string, config *tls.Config, until time.Time, time
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(constants.GRPCMaxMessageSize)),
 		grpc.WithStreamInterceptor(limitStream),
-		// Each node has a connection, and TLS already buffers what it reads.
+		// Most connections last for one poll, and TLS already buffers what it reads.
 		grpc.WithReadBufferSize(0),
 		// Host names come from users, so do not look up service configs for them.
 		grpc.WithDisableServiceConfig(),
@@ -86,14 +86,6 @@ func (c *connection) acquire() bool {
 	c.uses++
 
 	return true
-}
-
-// retain takes another reference for a caller that has one.
-func (c *connection) retain() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	c.uses++
 }
 
 // release returns a reference, and closes a dropped connection if it was the last.

@@ -102,7 +102,7 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 	cluster := &Cluster{
 		dial: p.dial, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: issuer,
 		connections: map[string]*connection{}, last: map[string]candidate{}, timeouts: map[string]timedOutObservation{},
-		images: map[string]bootedImage{}, polls: map[string]*keptPoll{},
+		images: map[string]bootedImage{},
 	}
 	p.clusters[key] = cluster
 
@@ -163,8 +163,6 @@ type Cluster struct {
 	timeouts map[string]timedOutObservation
 	// images holds what each Machine has booted.
 	images map[string]bootedImage
-	// polls holds each idle Machine's last poll.
-	polls map[string]*keptPoll
 	// concealed holds the values of Conceal.
 	concealed map[string]bool
 	// lastLeave is when a member last left etcd.
@@ -241,8 +239,6 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 	for _, conn := range stale {
 		conn.drop()
 	}
-
-	c.releasePolls(machines)
 }
 
 // lastRoute returns the zero value if no route has worked yet.
@@ -270,6 +266,4 @@ func (c *Cluster) close() {
 	for _, conn := range connections {
 		conn.drop()
 	}
-
-	c.releasePolls(nil)
 }

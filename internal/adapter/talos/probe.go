@@ -25,34 +25,31 @@ import (
 
 // Probe reads what node operations need to know about a node. Unless it follows another call with Sharing, it uses a
 // new connection, and so also proves that the node accepts one.
-func (n *Nodes) Probe(ctx context.Context, machine string) (node nodeops.Node, _ error) {
-	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
-		node, err = s.probe(ctx)
-
-		return err
-	})
-
-	return node, err
-}
-
-func (s *session) probe(ctx context.Context) (nodeops.Node, error) {
-	node := nodeops.Node{
-		System: nodeops.System{Version: s.facts.version}, Platform: s.facts.platform,
-		GoingDown: s.facts.goingDown(), NotReady: s.facts.notReady(), NodeName: s.facts.nodeName, Address: s.route.host(),
-	}
-
+func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error) {
 	var (
+		node  nodeops.Node
 		image bootedImage
-		reads errgroup.Group
 	)
 
-	reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
-	reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
-	reads.Go(func() (err error) { image, err = s.bootedImage(ctx); return err })
-	reads.Go(func() error { return s.readVolumes(ctx, &node) })
-	reads.Go(func() error { node.KubeletCertificateExpires = s.kubeletCertificateExpires(ctx); return nil })
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		node.Version = s.facts.version
+		node.Platform = s.facts.platform
+		node.GoingDown = s.facts.goingDown()
+		node.NotReady = s.facts.notReady()
+		node.NodeName = s.facts.nodeName
+		node.Address = s.route.host()
 
-	if err := reads.Wait(); err != nil {
+		var reads errgroup.Group
+
+		reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
+		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
+		reads.Go(func() (err error) { image, err = s.bootedImage(ctx); return err })
+		reads.Go(func() error { return s.readVolumes(ctx, &node) })
+		reads.Go(func() error { node.KubeletCertificateExpires = s.kubeletCertificateExpires(ctx); return nil })
+
+		return reads.Wait()
+	})
+	if err != nil {
 		return nodeops.Node{}, err
 	}
 

@@ -14,7 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -130,20 +129,7 @@ func (a *assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, e
 		return *last.FinalPoll, nil
 	}
 
-	if idle && a.atRest(&last) {
-		return a.scope.Talos.Poll(ctx, a.machine.Name)
-	}
-
 	return a.scope.Talos.Probe(ctx, a.machine.Name)
-}
-
-// atRest reports whether nothing suggests that the node rejects new connections, so that a kept one may serve its poll.
-// While a change is watched, only a new connection shows what a firewall or a certificate has done.
-func (a *assessor) atRest(last *scope.Result) bool {
-	condition := conditions.Get(a.machine, clusterv1.MachineNodeReadyCondition)
-	nodeFails := condition != nil && condition.Status != metav1.ConditionTrue
-
-	return last.Ready && last.InSync && !nodeFails && !a.scope.Memory.Verdict().Watching
 }
 
 // keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing

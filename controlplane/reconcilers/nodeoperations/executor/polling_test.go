@@ -11,14 +11,12 @@ import (
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
@@ -104,28 +102,6 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 
 		return newPollErr == nil
 	})
-}
-
-// A kept connection hides that the node rejects new ones, so only a node at rest (Want) is polled over it.
-func TestOnlyANodeAtRestIsPolledOverAKeptConnection(t *testing.T) {
-	var last scope.Result
-
-	nodeReady := func(status metav1.ConditionStatus) func(*scopetest.Fixture) {
-		return func(f *scopetest.Fixture) {
-			conditions.Set(f.Machine, metav1.Condition{Type: clusterv1.MachineNodeReadyCondition, Status: status, Reason: "Test"})
-		}
-	}
-
-	scopetest.Variants[bool]{
-		"ready and in sync":    {Given: nodeReady(metav1.ConditionTrue), Want: true},
-		"Talos is not ready":   {Given: func(*scopetest.Fixture) { last.Ready = false }, Want: false},
-		"its config differs":   {Given: func(*scopetest.Fixture) { last.InSync = false }, Want: false},
-		"its Node is down":     {Given: nodeReady(metav1.ConditionFalse), Want: false},
-		"its Node is unknown":  {Given: nodeReady(metav1.ConditionUnknown), Want: false},
-		"a rollout is watched": {Given: func(f *scopetest.Fixture) { f.Memory.LastVerdict.Store(&rolloutwatch.Verdict{Watching: true}) }, Want: false},
-	}.Check(t, func(*scopetest.Fixture) {
-		last = scope.Result{Ready: true, Assessment: nodeops.Assessment{InSync: true}}
-	}, func(f *scopetest.Fixture) bool { return assessorOf(f).atRest(&last) })
 }
 
 // The live Cluster is paused, but the cached one is not. Light work on a worker whose Machine is unchanged trusts the
