@@ -26,6 +26,10 @@ type comparison struct {
 	// values returns what Talos reads in each config, or nil twice unless both load. Many changes do not need them.
 	values func() (before, after values)
 
+	// installChanges returns the install settings that differ, if both configs load. Like values, it is a field so that the
+	// table of notes does not refer to reflection on methods, for which the linker keeps every method of every program.
+	installChanges func() []string
+
 	// mayMove is false if nothing is removed. It saves the search for moved settings.
 	mayMove bool
 }
@@ -35,6 +39,7 @@ const clusterName = "/K8sClusterConfig/ClusterName"
 func newComparison(running, desired Config, talos version.Talos, node Node) *comparison {
 	c := &comparison{running: running, desired: desired, talos: talos, node: node, before: running.load(), after: desired.load()}
 	c.values = sync.OnceValues(c.readValues)
+	c.installChanges = func() []string { return installValuesOf(c.before).differences(installValuesOf(c.after)) }
 
 	return c
 }

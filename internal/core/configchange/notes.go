@@ -89,7 +89,7 @@ func (c *comparison) changesInstallDisk(Change) bool {
 		return false
 	}
 
-	changed := installValuesOf(c.before).differences(installValuesOf(c.after))
+	changed := c.installChanges()
 
 	return slices.Contains(changed, "/Machine/Install/Disk") || slices.Contains(changed, "/Machine/Install/Zero")
 }
