@@ -80,8 +80,7 @@ func decide(seen observation) action {
 	}
 
 	if cluster, reserved := secrets.ReservedFor(config.Name); reserved {
-		return refuse{bootstrapv1.TalosConfigNameReservedReason, fmt.Sprintf(
-			"Secret name %s is reserved by Cluster %s: recreate the TalosConfig with another name", config.Name, cluster)}
+		return refuseReserved(config.Name, cluster)
 	}
 
 	if missing := renderBlocker(seen); missing != (wait{}) {
@@ -182,18 +181,24 @@ func decideSecret(seen observation) action {
 	case ownedByUser:
 		return adopt{seen.secret.Name}
 	default:
-		return refuse{bootstrapv1.TalosConfigDataSecretForeignReason, foreignMessage(seen.secret)}
+		return refuseForeign(seen.secret)
 	}
 }
 
-func foreignMessage(secret *corev1.Secret) string {
-	// Never advise deleting one of the cluster's own Secrets.
-	if cluster, ok := secrets.ReservedFor(secret.Name); ok {
-		return fmt.Sprintf("Secret %s exists and its name is reserved by Cluster %s: keep the Secret and give the TalosConfig another name",
-			secret.Name, cluster)
+// refuseForeign rejects a Secret of another owner. A reserved name gets the same answer whether or not the cluster has
+// created that Secret yet, and never the advice to delete it.
+func refuseForeign(secret *corev1.Secret) refuse {
+	if cluster, reserved := secrets.ReservedFor(secret.Name); reserved {
+		return refuseReserved(secret.Name, cluster)
 	}
 
-	return fmt.Sprintf("Secret %s exists and %s; it is not reused: delete or rename it", secret.Name, describeOwner(secret))
+	return refuse{bootstrapv1.TalosConfigDataSecretForeignReason, fmt.Sprintf(
+		"Secret %s exists and %s; it is not reused: delete or rename it", secret.Name, describeOwner(secret))}
+}
+
+func refuseReserved(name, cluster string) refuse {
+	return refuse{bootstrapv1.TalosConfigNameReservedReason, fmt.Sprintf(
+		"Secret name %s is reserved by Cluster %s: recreate the TalosConfig with another name", name, cluster)}
 }
 
 func describeOwner(secret *corev1.Secret) string {

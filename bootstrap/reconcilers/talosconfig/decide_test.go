@@ -132,6 +132,10 @@ func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 		"name of a cluster's own Secret":   {func(o *observation) { o.config.Name = "c-ca" }, "refuse NameReserved"},
 		"name of another cluster's bundle": {func(o *observation) { o.config.Name = "b-talos" }, "refuse NameReserved"},
 		"name of a kubeconfig":             {func(o *observation) { o.config.Name = "b-kubeconfig" }, "refuse NameReserved"},
+		"name of a cluster's own Secret, which exists": {func(o *observation) {
+			o.config.Name = "c-ca"
+			o.secret = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "c-ca"}}
+		}, "refuse NameReserved"},
 		"reserved name with nothing to create": {func(o *observation) {
 			o.config.Name = "b-talos"
 			o.owner.joined = true
