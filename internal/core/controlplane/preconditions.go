@@ -34,7 +34,7 @@ var creation = []precondition{
 	{"The infrastructure machine is cloned from the template.", templateUsable},
 	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
 	{"No Machine is created during a deletion, except to replace the last one or one that storage holds.", noMachineDeleting},
-	{"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.", othersHealthy},
+	{"All Machines must be healthy first. A scale-up only needs a starting one in etcd, and remediation one with a complete Kubernetes control plane.", othersHealthy},
 	{"A new Machine needs a cluster to join; with no Machines, etcd is lost or a move is incomplete.", anyMachineExists},
 	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
 }
@@ -183,10 +183,11 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 			needs = required
 		}
 
-		if other.NodeName == "" || p.isStarting(other) {
-			starting = cmp.Or(starting, p.healthProblem(other, needs))
-		} else {
+		switch {
+		case other.NodeName != "" && !p.isStarting(other):
 			unhealthy = cmp.Or(unhealthy, p.healthProblem(other, needs))
+		case m != nil || !p.allowsNextMember(other):
+			starting = cmp.Or(starting, p.healthProblem(other, needs))
 		}
 	}
 
@@ -200,6 +201,17 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 	default:
 		return nil
 	}
+}
+
+// allowsNextMember reports whether a scale-up may go on while a Machine starts its Kubernetes components, which takes
+// most of its time. It must have a Node and a voting member. No Machine may be outdated, because a new spec may be
+// broken, and each of two broken Machines would block the deletion of the other.
+func (p *planner) allowsNextMember(m *Machine) bool {
+	scalesUp := len(p.live) < p.replicas() && len(p.leaving) == 0 && p.pendingReplacement() == nil
+	newSpec := slices.ContainsFunc(p.live, func(other *Machine) bool { return len(other.Differences) > 0 })
+	votes := slices.ContainsFunc(p.etcd.MembersOf(m.Name), func(member etcd.MemberState) bool { return member.Healthy() && !member.Learner })
+
+	return scalesUp && !newSpec && votes && m.NodeName != ""
 }
 
 // owesReplacement reports whether a Machine has been remediated, or has left etcd while storage holds it. For the latter,

@@ -83,7 +83,7 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 					markDeleting(s, cp01, deletionStarted)
 				}},
 			},
-			"All Machines must be healthy first; remediation only needs one with a complete Kubernetes control plane.": {
+			"All Machines must be healthy first. A scale-up only needs a starting one in etcd, and remediation one with a complete Kubernetes control plane.": {
 				{change: healthUnknown(cp02), blocksWith: controlplanev1.PlanMachineUnhealthyReason},
 				{when: "replacing a remediated Machine", change: with(healthUnknown(cp02), remediationStartedFor(alreadyDeleted))},
 				{when: "Talos is unhealthy on all", change: with(talosUnhealthy(cp01, cp02, cp03, cp04, cp05), remediationStartedFor(alreadyDeleted))},

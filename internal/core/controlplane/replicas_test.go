@@ -46,6 +46,20 @@ func TestScalingUpWaitsForItsPreconditionsAndForHealthyMachines(t *testing.T) {
 				s.Machines[cp03].Created = s.Now
 				s.Machines[cp03].ComponentsStarting = true
 			}),
+			want: decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason},
+		},
+		"too few, and a new Machine's etcd member is a learner": {
+			start: healthyReplicas(3), change: with(wantReplicas(5), unhealthyAtAge(cp03, justNow, controlplanev1.MachineComponentMissingReason), withMember(cp03Member, asLearner)),
+			want: wait(controlplanev1.PlanWaitingForMachineReason),
+		},
+		"too few, and a new Machine with a member has no Node": {
+			start: healthyReplicas(3), change: with(wantReplicas(5), unhealthyAtAge(cp03, justNow, controlplanev1.MachineComponentMissingReason), withoutNode(cp03)),
+			want: wait(controlplanev1.PlanWaitingForMachineReason),
+		},
+		"too few, and the first Machine with a new spec is starting": {
+			start: healthyReplicas(3), change: with(wantReplicas(5), unhealthyAtAge(cp03, justNow, controlplanev1.MachineComponentMissingReason), func(s *controlplane.Snapshot) {
+				s.Machines[cp01].Differences = []controlplane.Difference{{Message: "Version v1.35.4, v1.36.1 required"}}
+			}),
 			want: wait(controlplanev1.PlanWaitingForMachineReason),
 		},
 		"too few, and one condition is missing": {
@@ -68,7 +82,7 @@ func TestScalingUpWaitsForItsPreconditionsAndForHealthyMachines(t *testing.T) {
 		},
 		"too few, and one has a Node and runs no control plane yet": {
 			start: healthyReplicas(3), change: with(wantReplicas(5), unhealthyAtAge(cp03, controlplane.StartWait-time.Second, controlplanev1.MachineComponentMissingReason)),
-			want: wait(controlplanev1.PlanWaitingForMachineReason),
+			want: decision{controlplane.CreateMachine{}, controlplanev1.PlanScalingUpReason},
 		},
 		"too few, and Talos is unhealthy on one": {start: healthyReplicas(3), change: with(wantReplicas(5), talosUnhealthy(cp02)), want: wait(controlplanev1.PlanMachineUnhealthyReason)},
 		"a replacement after remediation does not wait for Talos health": {
