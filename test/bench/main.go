@@ -147,7 +147,7 @@ func main() {
 	flag.IntVar(&s.storageRounds, "storage-rounds", 3, "storage-reads: number of interleaved rounds")
 	flag.DurationVar(&s.storageWait, "storage-wait", healthInterval, "storage-reads: how long to observe the waiting controllers")
 	flag.IntVar(&s.workers, "workers", 100, "operations: number of workers")
-	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, idle, hosts, distinct, ui: number of nodes; rollouts also runs half and five times as many")
+	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, idle, hosts, distinct, ui: number of nodes; idle and rollouts also run two fifths as many, and rollouts four times as many")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip, also in rollouts)")
 	flag.IntVar(&s.silent, "silent", 30, "silent: number of namespaces whose nodes do not respond, which is compared with a third as many")

@@ -47,11 +47,11 @@ type patchRollout struct {
 	bare, required time.Duration
 }
 
-// measureRollouts measures rolling out a config patch to all workers: against two loops, and in two more sizes.
+// measureRollouts measures rolling out a config patch to all workers: against two loops in two sizes, and in a third by itself.
 func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 	now := &patchRollout{workers: s.fleet}
-	small := &patchRollout{workers: s.fleet / 2}
-	large := &patchRollout{workers: s.fleet / 2 * patchGrowth}
+	small := &patchRollout{workers: s.smallFleet()}
+	large := &patchRollout{workers: small.workers * patchGrowth}
 	small.idlePeriod = time.Duration(min(s.steadyIntervals, 1)) * healthInterval
 	large.idlePeriod = small.idlePeriod
 	moreMemory := fmt.Sprintf("GOMEMLIMIT=%dKiB", memoryPerWorker*max(large.workers, 1000))
@@ -62,7 +62,7 @@ func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 		measure func(context.Context, *meter) error
 	}{
 		{stage.Options{}, now.workers, now.measureWithLoops},
-		{stage.Options{}, small.workers, small.measure},
+		{stage.Options{}, small.workers, small.measureWithLoops},
 		{stage.Options{ControlPlaneEnv: []string{moreMemory}}, large.workers, large.measure},
 	} {
 		if err := withFleet(ctx, run.options, run.workers, s.profiles, func(m *meter) error { return run.measure(ctx, m) }); err != nil {
@@ -72,12 +72,11 @@ func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 
 	name := fmt.Sprintf("patch on %d workers: ", s.fleet)
 	growth := fmt.Sprintf("patch, %d to %d workers: ", small.workers, large.workers)
-	against := func(other time.Duration) float64 { return float64(now.took) / float64(other) }
 
 	return []result{
-		limited(name+"against the bare loop", against(now.bare), times, patchRatioGoal,
-			fmt.Sprintf("%v against %v", now.usage, now.bare.Round(time.Millisecond))).failsAbove(patchRatioLimit),
-		informational(name+"against the required calls", against(now.required), times, now.required.Round(time.Millisecond).String()),
+		small.againstBareLoop(),
+		now.againstBareLoop(),
+		informational(name+"against the required calls", float64(now.took)/float64(now.required), times, now.required.Round(time.Millisecond).String()),
 		limited(name+"peak memory", now.peakMegabytes, mega, maxFleetMegabytes, ""),
 		limited(growth+"CPU time per node without idle polls", float64(large.busyCPU())/float64(small.busyCPU()), times, patchGrowthGoal,
 			fmt.Sprintf("%v and %v", small.busyCPU(), large.busyCPU())).failsAbove(patchGrowthLimit),
@@ -86,6 +85,14 @@ func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 			fmt.Sprintf("%.0f and %.0f MB", small.peakMegabytes, large.peakMegabytes)),
 	}, nil
 }
+
+func (r *patchRollout) againstBareLoop() result {
+	return limited(fmt.Sprintf("patch on %d workers: against the bare loop", r.workers), float64(r.took)/float64(r.bare), times, patchRatioGoal,
+		fmt.Sprintf("%v against %v", r.usage, r.bare.Round(time.Millisecond))).failsAbove(patchRatioLimit)
+}
+
+// smallFleet is the second size of a part that compares two.
+func (s *sizes) smallFleet() int { return s.fleet * 2 / 5 }
 
 // busyCPU returns the CPU time per node beyond what the idle manager would have used meanwhile.
 func (r *patchRollout) busyCPU() time.Duration {

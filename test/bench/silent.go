@@ -34,7 +34,12 @@ const (
 // measureSilent times the start of a healthy cluster's reboots: alone, and beside namespaces whose nodes drop all packets.
 func measureSilent(ctx context.Context, s sizes) ([]result, error) {
 	return withOperations(ctx, 1, func(o *operations) (results []result, _ error) {
-		usual, err := o.meanStart(ctx)
+		// The first reboot of a new cluster also waits for caches and connections.
+		if _, err := o.meanStart(ctx, 1); err != nil {
+			return nil, err
+		}
+
+		usual, err := o.meanStart(ctx, silentRounds)
 		if err != nil {
 			return nil, err
 		}
@@ -48,7 +53,7 @@ func measureSilent(ctx context.Context, s sizes) ([]result, error) {
 
 			silent = count
 
-			took, err := o.meanStart(ctx)
+			took, err := o.meanStart(ctx, silentRounds)
 			if err != nil {
 				return nil, err
 			}
@@ -94,12 +99,12 @@ func (o *operations) addSilent(ctx context.Context, from, to int) error {
 }
 
 // meanStart reboots the worker several times, and returns the mean time from a request to the record of its operation.
-func (o *operations) meanStart(ctx context.Context) (time.Duration, error) {
+func (o *operations) meanStart(ctx context.Context, rounds int) (time.Duration, error) {
 	var total time.Duration
 
 	worker := client.ObjectKey{Namespace: o.key.Namespace, Name: o.workers[0].Name()}
 
-	for range silentRounds {
+	for range rounds {
 		begin := time.Now()
 		if err := requestReboot(ctx, o.Client, worker); err != nil {
 			return 0, err
@@ -116,7 +121,7 @@ func (o *operations) meanStart(ctx context.Context) (time.Duration, error) {
 		}
 	}
 
-	return total / silentRounds, nil
+	return total / time.Duration(rounds), nil
 }
 
 // awaitOperation waits until a Machine has an operation, or has none.
