@@ -17,7 +17,7 @@ func addTimingFlags(set *pflag.FlagSet, timing *nodeops.Timing) {
 		"How long a worker must stay healthy after a live change, and any node after an Immediate change. "+
 			"Once the first node of a pool has passed an Immediate change, the others are checked only once. So is a change to only labels, annotations or logging.")
 	set.DurationVar(&timing.Stability, "operation-stability-period", timing.Stability,
-		"How long a control-plane node must stay healthy, without a restart, after a reboot or a change that is not Immediate.")
+		"How long a control-plane node must run its components without a restart, after a reboot or a change that is not Immediate.")
 	set.DurationVar(&timing.CallGrace, "operation-call-grace-period", timing.CallGrace,
 		"How long a call may take to reach a node before it is considered lost.")
 	set.DurationVar(&timing.TryTimeout, "operation-try-timeout", timing.TryTimeout,

@@ -35,3 +35,8 @@ func (c *Cluster) ConnectionTo(address string) any {
 
 // SetSecretValues does what Pool.Connect does with Readers.SecretValues.
 func (n *Nodes) SetSecretValues(read func(context.Context) ([]string, error)) { n.secretValues = read }
+
+// AwaitsComponents evaluates the unmet conditions of a running node.
+func AwaitsComponents(unmet ...Unmet) bool {
+	return facts{stage: StageRunning, unmet: unmet}.awaitsComponents()
+}

@@ -23,6 +23,7 @@ const (
 	StageBooting   = "booting"
 	servicesCheck  = "services"
 	nodeReadyCheck = "nodeReady"
+	podsCheck      = "staticPods"
 )
 
 // Inspect observes one node. Unlike Observe it keeps no connection, which a large fleet of workers could not afford.
@@ -228,6 +229,7 @@ func (n Node) podCheck(component string) health.Check {
 	switch pod, running := n.StaticPod(component); {
 	case !running:
 		check.Problem = component + " is not running"
+		check.Starting = true
 	case pod.Ended:
 		check.Problem = component + " has failed: " + pod.Problem
 		check.Severity = health.Crashing
@@ -241,6 +243,7 @@ func (n Node) podCheck(component string) health.Check {
 		}
 	case !pod.Ready:
 		check.Problem = component + " is not ready: " + pod.Problem
+		check.Starting = !pod.Crashing && !pod.ImageMissing
 	}
 
 	return check

@@ -90,3 +90,15 @@ func TestQuotedNodeErrorsHideTheValuesOfReferencedSecrets(t *testing.T) {
 	w.Eventually(func() string { return quoted(nil) }, waitTimeout).Should(HaveSuffix(`unknown policy: "********"`))
 	w.Expect(quoted(errors.New("the Secrets are unreadable"))).To(BeEmpty())
 }
+
+func TestOnlyControlPlaneComponentsCountAsStarting(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	components := talos.Unmet{Name: "staticPods", Reason: "kube-system/kube-apiserver-cp1 pending, kube-system/kube-scheduler-cp1 not ready"}
+
+	g.Expect(talos.AwaitsComponents(components)).To(BeTrue())
+	g.Expect(talos.AwaitsComponents()).To(BeFalse())
+	g.Expect(talos.AwaitsComponents(components, talos.Unmet{Name: "services"})).To(BeFalse())
+	g.Expect(talos.AwaitsComponents(talos.Unmet{Name: "staticPods", Reason: components.Reason + ", kube-system/haproxy-cp1 not ready"})).To(BeFalse())
+}

@@ -36,6 +36,7 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 		node.Platform = s.facts.platform
 		node.GoingDown = s.facts.goingDown()
 		node.NotReady = s.facts.notReady()
+		node.AwaitsComponents = s.facts.awaitsComponents()
 		node.NodeName = s.facts.nodeName
 		node.Address = s.route.host()
 
@@ -64,6 +65,18 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 
 func (f facts) goingDown() bool {
 	return f.stage != runtimeres.MachineStageRunning.String() && f.stage != runtimeres.MachineStageBooting.String()
+}
+
+// awaitsComponents reports whether only the control-plane components keep the node from being ready, and no static pod
+// of the user's. Source: Talos, staticPodsCheck in controllers/runtime/machine_status.go.
+func (f facts) awaitsComponents() bool {
+	if len(f.unmet) != 1 || f.unmet[0].Name != podsCheck || f.stage != StageRunning {
+		return false
+	}
+
+	return !slices.ContainsFunc(strings.Split(f.unmet[0].Reason, ", "), func(problem string) bool {
+		return !slices.ContainsFunc(components, func(component string) bool { return strings.HasPrefix(problem, "kube-system/"+component+"-") })
+	})
 }
 
 // notReady returns why the node is not ready, or "". It omits Talos' reasons, which may change with every probe.

@@ -49,8 +49,9 @@ type Node struct {
 	// GoingDown is true during a reboot, shutdown, reset or legacy upgrade.
 	GoingDown bool
 
-	// NotReady is why Talos does not consider the node ready, or empty.
-	NotReady string
+	// NotReady is why Talos does not consider the node ready, or empty. AwaitsComponents is true if those of the control plane are the only reason.
+	NotReady         string
+	AwaitsComponents bool
 
 	// Active is the running config, and Persistent the one that the next boot reads. They hold secrets. After a boot from
 	// disk, Persistent is nil until a config is persisted. It then equals Active, except in try mode.

@@ -77,6 +77,10 @@ type CanaryRecord struct {
 	PassedBefore []string `json:"worked,omitempty"`
 	StorageClass string   `json:"storageClass,omitempty"`
 
+	// Hold is the start of the healthy period in which the first run after the change began. A run from an earlier
+	// period has another name, and so never counts.
+	Hold time.Time `json:"hold,omitzero"`
+
 	// Result is set from the end of a run until its objects are gone.
 	Result []CanaryCheck `json:"result,omitempty"`
 
@@ -88,9 +92,14 @@ type CanaryRecord struct {
 // Wanted reports whether the operation is to run the canary pod again.
 func (c *CanaryRecord) Wanted() bool { return !c.Started.IsZero() }
 
+// NeedsBaseline reports whether the run before the change is still to end.
+func (c *CanaryRecord) NeedsBaseline() bool { return c.Wanted() && c.Runs == 0 }
+
 // CanaryName returns the prefix of the Jobs of the canary pod's current run. It differs for every run and operation.
 func (r *Record) CanaryName(machine string) string {
-	return "ichor-canary-" + Digest(machine, r.ID, strconv.FormatInt(r.Canary.Started.UnixMilli(), 10), strconv.Itoa(r.Canary.Runs))
+	started := cmp.Or(r.Canary.Hold, r.Canary.Started)
+
+	return "ichor-canary-" + Digest(machine, r.ID, strconv.FormatInt(started.UnixMilli(), 10), strconv.Itoa(r.Canary.Runs))
 }
 
 // CanaryCheck is the result of one check. There is no CanaryCheck for a check that was not attempted.

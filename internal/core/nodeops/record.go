@@ -76,7 +76,7 @@ type Record struct {
 	// Harm is the worst new problem that the node had while it tried a config.
 	Harm Harm `json:"harm,omitzero"`
 
-	// Healthy is set while the node passes its checks in this step.
+	// Healthy is set while the node works in this step.
 	Healthy Healthy `json:"healthy,omitzero"`
 
 	// Progress is how far Longhorn has come with copying volumes in this step.
@@ -153,7 +153,7 @@ func (h Harm) Explains(problem health.Check) bool {
 	return h.Probe && problem.Probe && problem.Name != h.Check && problem.Severity <= h.Severity
 }
 
-// Healthy is a period in which a node has passed its checks without a restart.
+// Healthy is a period in which a node has worked without a restart.
 type Healthy struct {
 	Since time.Time `json:"since"`
 
@@ -162,6 +162,9 @@ type Healthy struct {
 
 	// Heartbeat is the kubelet's heartbeat at the start of the period.
 	Heartbeat string `json:"heartbeat,omitempty"`
+
+	// Starting is true until all checks pass. Until then, the components run, but are not yet reported as ready.
+	Starting bool `json:"starting,omitempty"`
 }
 
 // Progress is the furthest that Longhorn has come.

@@ -59,6 +59,9 @@ type Trial struct {
 	// IntroducedImages is true if a stage named a new image. See Work.IntroducedImages.
 	IntroducedImages bool `json:"introducedImages,omitempty"`
 
+	// CanaryPassed names the checks that the canary pod passed after the last stage. They are the next stage's baseline.
+	CanaryPassed []string `json:"canaryPassed,omitempty"`
+
 	// Interruptible is true for a worker that its provider may reclaim at any time.
 	Interruptible bool `json:"interruptible,omitempty"`
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
@@ -181,6 +182,11 @@ func (w Work) Light() bool { return w.Impact == ImpactLight }
 
 // InterruptsAPIServer reports whether the work may keep a control-plane node from serving its virtual IP.
 func (w Work) InterruptsAPIServer() bool { return !w.Light() && !w.SparesAPIServer }
+
+// FollowsAPIServers reports whether the work is a part of a Kubernetes upgrade that comes after the API servers.
+func (w Work) FollowsAPIServers() bool {
+	return w.Component != "" && w.Component != health.CheckAPIServer
+}
 
 // UpgradedImages returns the images of the components that the work upgrades, by name.
 func (w Work) UpgradedImages() map[string]string {

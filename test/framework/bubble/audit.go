@@ -200,6 +200,10 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	machine := a.Machine(name)
 	record := stateOf(machine).Record
 
+	if call == "Pull" && record.ID == "" && slices.ContainsFunc(a.Machines(), upgradesTalos) { // the next node pulls ahead
+		return
+	}
+
 	a.Log(name, "  calls "+call)
 
 	if call == "Pull" && node.ControlPlane() && record.ID == "" && slices.ContainsFunc(a.Machines(), pullsForControlPlane) {
@@ -207,6 +211,10 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	}
 
 	a.checkOwnCall(node, machine, call)
+}
+
+func upgradesTalos(machine clusterv1.Machine) bool {
+	return stateOf(&machine).Record.Work.Kind == nodeops.KindUpgrade
 }
 
 // checkOwnCall checks a call that must belong to the Machine's own operation.
@@ -271,8 +279,10 @@ func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {
 	}
 
 	keepsVIP := node.HoldsVIP() && node.ServesAPI() && !work.GoesBack() && !a.has(node.Name(), "MoveVIP")
+	_, restartsKubelet := work.UpgradedImages()["kubelet"] // which releases the address
+	releasesVIP := restartsKubelet && work.FollowsAPIServers()
 
-	a.Never(keepsVIP && !onlyControllerManager.MatchString(work.Summary), "a try on %s while it holds the virtual IP", node.Name())
+	a.Never(keepsVIP && !releasesVIP && !onlyControllerManager.MatchString(work.Summary), "a try on %s while it holds the virtual IP", node.Name())
 	a.checkControlPlaneSurvives(node, "a try", work.Urgent())
 }
 

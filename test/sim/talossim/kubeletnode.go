@@ -126,7 +126,12 @@ func (k *kubelet) createMirror(ctx context.Context, name string, p pod) (*corev1
 func (k *kubelet) showReadiness(ctx context.Context, mirrored *corev1.Pod, p pod) {
 	condition := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionStatus(boolWord(p.ready))}
 	container := corev1.ContainerStatus{Name: p.id, Image: p.image, Ready: p.ready, ContainerID: p.containerURL(), RestartCount: int32(p.restarts)}
-	sameContainer := slices.ContainsFunc(mirrored.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.ContainerID == container.ContainerID })
+	if p.containerID != "" && !p.crashes {
+		container.State.Running = &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(p.started)}
+	}
+	sameContainer := slices.ContainsFunc(mirrored.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.ContainerID == container.ContainerID && (c.State.Running == nil) == (container.State.Running == nil)
+	})
 	for _, known := range mirrored.Status.Conditions {
 		if known.Type == condition.Type && known.Status == condition.Status && sameContainer {
 			return

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -50,12 +51,57 @@ func TestKubernetesUpgradeKeepsTheAPIAvailableAndDoesEachThingOnce(t *testing.T)
 					c.Expect(node.CallCount("ApplyConfiguration")).To(Equal(2*passes), "each pass is tried and confirmed once")
 				}
 
-				c.Expect(strings.Count(c.Audit.Transcript(), "calls MoveVIP")).To(Equal(passes))
+				c.Expect(strings.Count(c.Audit.Transcript(), "calls MoveVIP")).To(Equal(1), "in the second pass, the new kubelet releases it")
 				c.Expect(strings.Count(c.Audit.Transcript(), "CanaryAfter")).To(Equal(passes+1), "the first node of each pass, and the last of all")
 				c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("leader is on an unchanged node")))
 			})
 		})
 	}
+}
+
+// The new API server exits 20 seconds after its start, but only on one node, which is the first, the second or the last.
+// The next node must not have begun by then.
+func TestLateCrashOnAnyNodeStopsTheUpgradeWithAMajorityServing(t *testing.T) {
+	for _, crashing := range []string{"cp1", "cp2", "cp3"} {
+		t.Run(crashing, func(t *testing.T) {
+			bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+				for _, node := range c.Nodes("cp") {
+					node.UseDelays(2)
+				}
+
+				c.Node(crashing).SetFaults(talossim.Faults{APIServerCrashesWith: "request-timeout"})
+
+				seen := availabilityDuring(c, func() {
+					c.KillManager()
+					c.Patch("flag", "cp", bubble.APIServerFlag)
+					upgradeInPlace(c, bubble.KubernetesNext)
+					c.StartManager()
+					c.Stops("gave up on --request-timeout")
+					c.Expect(bubble.Count(c.Nodes("cp"), bubble.Stores("kube-scheduler:"+bubble.KubernetesNext))).To(BeZero())
+
+					c.Repair()
+					c.Retry()
+					awaitComponents(c, bubble.KubernetesNext)
+				})
+				c.Expect(seen).To(Equal(availability{fewestServing: 2, stopped: 3}))
+			})
+		})
+	}
+}
+
+func TestWorkersGetTheirKubeletsDuringTheSecondPass(t *testing.T) {
+	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
+		upgraded := func(prefix, component string) int {
+			return bubble.Count(c.Nodes(prefix), bubble.Runs(component+":"+bubble.KubernetesNext))
+		}
+
+		upgradeInPlace(c, bubble.KubernetesNext)
+		c.EditMachines("w", func(m *clusterv1.Machine) { m.Spec.Version = bubble.KubernetesNext })
+		c.RunUntil("the worker has its kubelet", func() bool { return upgraded("w", "kubelet") == 1 })
+
+		c.Expect(upgraded("cp", "kube-apiserver")).To(Equal(3))
+		c.Expect(upgraded("cp", "kubelet")).To(BeElementOf(1, 2))
+	})
 }
 
 // Only cp1 cannot pull an image of the new Kubernetes version. No node may get a new config, because the upgrade would

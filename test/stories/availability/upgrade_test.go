@@ -41,6 +41,29 @@ func TestManagerKilledAtEachStepUpgradesEachNodeOnce(t *testing.T) {
 	})
 }
 
+func TestNextNodePullsWhileAnotherIsUpgradedOnceTheImagesAreProven(t *testing.T) {
+	bubble.Shape{Workers: 4}.Run(t, func(c *bubble.Cluster) {
+		hasPulled := func(node *talossim.Node) bool {
+			return node.CallCount("ImageService/Pull")+node.CallCount("ImagePull") > 0
+		}
+		pulledWhileInstalling := func(machine string) int {
+			c.RunTo(machine, nodeops.StepInstall)
+			c.RunFor(2 * bubble.Tick)
+
+			return bubble.Count(c.Nodes("w"), hasPulled)
+		}
+
+		for _, node := range c.Nodes("w") {
+			node.SetFaults(talossim.Faults{InstallTakes: 5 * bubble.Tick})
+		}
+
+		c.SetTalos("w", bubble.TalosNext)
+		c.Expect(pulledWhileInstalling("w1")).To(Equal(1))
+		c.Expect(pulledWhileInstalling("w2")).To(Equal(3))
+		c.Upgraded("w")
+	})
+}
+
 func TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot(t *testing.T) {
 	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
 		const kubelet = "kubelet:" + bubble.KubernetesNext

@@ -6,7 +6,10 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -60,7 +63,7 @@ func prepareCanary(ctx context.Context, s *scope.Scope, machine *clusterv1.Machi
 	}
 
 	run.Client, err = canaryClient(ctx, s, node, ownServer.Responded)
-	if err != nil || record.Step != nodeops.StepCanaryBefore {
+	if err != nil || (record.Step != nodeops.StepPull && record.Step != nodeops.StepCanaryBefore) {
 		return run, err
 	}
 
@@ -154,4 +157,29 @@ func startCanary(ctx context.Context, s *scope.Scope, run workload.CanaryRun, ac
 	}
 
 	return run.Start(ctx, workload.PeerNode(nodes, run.Node))
+}
+
+// startCanaryMeanwhile starts the canary pod while the caller pulls images, and returns a function that stops the attempt.
+// StepCanaryBefore completes the run, and reports any error.
+func startCanaryMeanwhile(ctx context.Context, s *scope.Scope, run workload.CanaryRun) (stop func()) {
+	ctx, cancel := context.WithTimeout(ctx, run.Timeout)
+
+	var starting sync.WaitGroup
+
+	starting.Go(func() {
+		_ = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+			if err := startCanary(ctx, s, run, steps.StartCanary{}); err != nil {
+				return false, err
+			}
+
+			progress, err := run.Observe(ctx)
+
+			return !progress.AwaitsPeerPod, err
+		})
+	})
+
+	return func() {
+		cancel()
+		starting.Wait()
+	}
 }

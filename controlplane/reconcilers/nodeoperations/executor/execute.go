@@ -173,7 +173,7 @@ func (a *actor) dispatch(ctx context.Context, decision *steps.Decision) (err err
 
 	switch action := decision.Action.(type) {
 	case steps.Pull:
-		return pull(ctx, a.scope, machine, facts, action.Afresh)
+		return a.pull(ctx, action)
 	case steps.Install:
 		return install(ctx, a.scope, machine.Name, facts, once)
 	case steps.Reboot:
@@ -222,6 +222,25 @@ func (a *actor) dispatch(ctx context.Context, decision *steps.Decision) (err err
 		return startCanary(ctx, a.scope, a.observed.canary, action)
 	case steps.StopCanary:
 		return a.observed.canary.Stop(ctx)
+	}
+
+	return err
+}
+
+// pull pulls the images of the work, and starts the canary pod meanwhile if the action says so.
+func (a *actor) pull(ctx context.Context, action steps.Pull) error {
+	pullImages := func() error { return pull(ctx, a.scope, a.store.machine, &a.observed.facts, action.Afresh) }
+	if !action.WithCanary {
+		return pullImages()
+	}
+
+	stop := startCanaryMeanwhile(ctx, a.scope, a.observed.canary)
+	err := pullImages()
+
+	stop()
+
+	if err != nil {
+		_ = a.observed.canary.Stop(ctx) // The work is postponed. Jobs that remain expire.
 	}
 
 	return err

@@ -4,6 +4,7 @@ package executor
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -30,6 +31,9 @@ type Executor struct {
 	inputs    *inputs.Reader
 	tasks     *scope.Tasks
 	baselines probes.Baselines
+
+	// pulledAhead holds, by Machine, the key of the last work whose images were pulled before its turn.
+	pulledAhead sync.Map
 }
 
 // New returns an Executor. It renders configs from the inputs, and runs pulls, installs and reboots as tasks.
@@ -46,6 +50,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	s, stored, err := e.read(ctx, req.NamespacedName)
 	if apierrors.IsNotFound(err) {
 		e.baselines.Forget(req.NamespacedName)
+		e.pulledAhead.Delete(req.NamespacedName)
 	}
 
 	if err != nil || s == nil {
@@ -89,6 +94,8 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	case annotations.HasPaused(stored.machine), stored.isDamaged():
 		return result, nil
 	case cancelTask == nil: // no background task is running
+		e.pullAhead(ctx, s, req.NamespacedName, &seen.facts)
+
 		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: &stateStore{stored, s}, observed: seen}
 
 		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, &decision)))
@@ -178,7 +185,7 @@ func (o *storedOperation) hasLightWork(memory *scope.Memory) bool {
 	return o.grantedID != "" && memory.Result(o.machine.Name).Work.Light()
 }
 
-// nextPoll returns when to poll the node again. During a step, that is a quarter of the time that the step has taken so
+// nextPoll returns when to poll the node again. During a step, that is an eighth of the time that the step has taken so
 // far, within limits. An idle node is polled sooner if it is not ready or has something left to finish.
 func nextPoll(manager *scope.Manager, facts *steps.Operation, nodeReady bool) time.Duration {
 	record := &facts.State.Record
@@ -189,9 +196,13 @@ func nextPoll(manager *scope.Manager, facts *steps.Operation, nodeReady bool) ti
 		longest = min(longest, facts.Timing.Settle/4)
 	}
 
+	if remaining := facts.HoldEnds().Sub(facts.Now); remaining > 0 {
+		longest = min(longest, remaining)
+	}
+
 	switch {
 	case facts.State.Running():
-		return max(min(facts.Now.Sub(record.Since)/4, longest), shortestInterval)
+		return max(min(facts.Now.Sub(record.Since)/8, longest), shortestInterval)
 	case !nodeReady, facts.State.History.Sync.Pending(), facts.State.History.DeferredCleanup != nil:
 		return min(manager.PollInterval, manager.HealthInterval)
 	default:

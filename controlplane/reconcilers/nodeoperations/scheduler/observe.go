@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -33,7 +32,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/unblock"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
-	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // clusterView is what the scheduler reads from caches.
@@ -130,11 +128,6 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 		v.tainted[name] = workload.RebootPending(node)
 	}
 
-	kubelets := map[string]bool{}
-	for i := range v.allMachines {
-		kubelets[scope.NodeInfo(&v.allMachines[i]).KubeletVersion] = true
-	}
-
 	for i := range v.allMachines {
 		object := &v.allMachines[i]
 		if _, leased := v.lease.Entries[object.Name]; !nodeops.Covers(object) && !leased {
@@ -151,10 +144,6 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 
 		v.addHealth(&m, results[m.Name], nodes[m.NodeName])
 
-		if m.Work().Component != "" {
-			m.Skew = s.checkSkew(object, kubelets)
-		}
-
 		for _, signature := range m.State.History.Verified {
 			s.Verified[signature] = true
 			s.Proofs[m.Proof(signature)] = true
@@ -163,6 +152,7 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 		v.Machines = append(v.Machines, m)
 	}
 
+	s.addSkew(v)
 	v.markManager(ptr.Deref(s.remembered.managerNode, ""))
 }
 
@@ -288,32 +278,6 @@ func awaitsReplacement(tcp *controlplanev1.TalosControlPlane, m *clusterv1.Machi
 // AwaitsRollout reports whether a Machine differs from what its control plane or its MachineDeployment specifies.
 func AwaitsRollout(m *clusterv1.Machine) bool {
 	return conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == clusterv1.MachineNotUpToDateReason
-}
-
-// checkSkew returns a blocker if a Machine's Kubernetes upgrade would violate the version skew policy. It compares a
-// new API server with all kubelet versions, or a worker's new kubelet with the oldest API server.
-func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
-	apiServer := s.ControlPlaneVersion()
-	versions := slices.Sorted(maps.Keys(kubelets))
-	if !util.IsControlPlaneMachine(machine) {
-		apiServer = cmp.Or(s.Path.OldestAPIServer(), s.TCP.Status.Version)
-		versions = []string{s.Path.KubeletFor(upgradepath.ReportedVersions(machine), upgradepath.KubernetesOf(s.TCP, machine))}
-	}
-
-	for _, each := range versions {
-		server, serverErr := version.ParseKubernetes(apiServer)
-		kubelet, kubeletErr := version.ParseKubernetes(each)
-
-		if serverErr != nil || kubeletErr != nil {
-			continue
-		}
-
-		if err := version.CheckSkew(server, kubelet); err != nil {
-			return nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "%v", err)
-		}
-	}
-
-	return nodeops.Blocker{}
 }
 
 // assessmentWithoutNode returns the assessment for a Machine that has no Node yet. It may get a config change, which

@@ -12,6 +12,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -190,6 +191,8 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 		return poll, err
 	}
 
+	s.orderPulls(admissions)
+
 	if err := s.updateTaints(ctx, v, admissions); err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to update the taints of Nodes that await a reboot; retrying")
 	}
@@ -310,6 +313,20 @@ func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	}
 
 	return entries
+}
+
+// orderPulls wakes the executors of the Machines whose turn it has become to pull ahead.
+func (s *pass) orderPulls(admissions []schedule.Admission) {
+	if admissions == nil { // nothing was decided
+		return
+	}
+
+	next := schedule.PullAhead(admissions)
+	before := ptr.Deref(s.Memory.PullAhead.Swap(&next), nil)
+
+	for _, machine := range nodeops.Without(next, before) {
+		s.WakeExecutor(machine, 0)
+	}
 }
 
 // updateTaints taints the Nodes that await a reboot, to keep evicted pods off them. The next pass resumes on timeout.

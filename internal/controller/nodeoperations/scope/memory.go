@@ -34,6 +34,9 @@ type Memory struct {
 	Connection  atomic.Pointer[Connection]
 	LastVerdict atomic.Pointer[rolloutwatch.Verdict]
 
+	// PullAhead holds the result of schedule.PullAhead. It is nil until the scheduler has admitted work.
+	PullAhead atomic.Pointer[[]string]
+
 	// SnapshotEnded is when the last attempt at an etcd snapshot ended.
 	SnapshotEnded atomic.Pointer[time.Time]
 

@@ -58,6 +58,13 @@ func (a APIServers) ServedBy(machine string) bool {
 	return a.Serves(own)
 }
 
+// OthersHealthy reports whether all servers but that of a Machine serve, on nodes that are ready.
+func (a APIServers) OthersHealthy(machine string) bool {
+	_, others := a.Split(machine)
+
+	return !slices.ContainsFunc(others, func(server APIServer) bool { return server.NodeProblem != "" || !a.Serves(server) })
+}
+
 // Split separates a Machine's API server from the others. If the Machine has none, own is a server that is not ready.
 func (a APIServers) Split(machine string) (own APIServer, others APIServers) {
 	own.NotReady = "it has not joined"

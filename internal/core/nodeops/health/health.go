@@ -50,6 +50,10 @@ type Check struct {
 	Problem  string
 	Severity Severity
 
+	// Starting is true if the problem may only be a late report about a component that runs. The kubelet probes a new
+	// container after 10 seconds, and Talos copies the result every 15.
+	Starting bool
+
 	// GivenUp is true for a failed service that Talos does not start again in this boot.
 	GivenUp bool
 
@@ -94,6 +98,13 @@ func (h Checks) problems() Checks {
 // Failing returns the names of the checks that do not pass.
 func (h Checks) Failing() []string {
 	return xslices.Map(h.problems(), func(check Check) string { return check.Name })
+}
+
+// OnlyStarting reports whether some checks fail, and all of those are Starting.
+func (h Checks) OnlyStarting() bool {
+	problems := h.problems()
+
+	return len(problems) > 0 && !slices.ContainsFunc(problems, func(check Check) bool { return !check.Starting })
 }
 
 // Skipped lists the checks that could not run, each with the reason.

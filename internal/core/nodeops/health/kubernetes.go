@@ -95,6 +95,7 @@ func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
 		check.Severity = Outdated
 	case !slices.ContainsFunc(pod.Status.Conditions, isPodReady):
 		check.Problem = name + " is not ready"
+		check.Starting = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil })
 	}
 
 	for _, container := range pod.Status.ContainerStatuses {

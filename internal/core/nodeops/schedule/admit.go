@@ -336,7 +336,7 @@ func (s *scheduler) recordLease(m queued) {
 	if !m.Deleting && !m.State.Record.Stuck { // other nodes with the same change may wait for this one
 		s.ahead[m.Proof(work.Signature)] = m.Name
 
-		if work.Kind == nodeops.KindConfig {
+		if work.Kind == nodeops.KindConfig && !s.letsWorkersPass(m) {
 			s.leasedForConfig = m.Name
 		}
 	}
@@ -390,7 +390,7 @@ func (s *scheduler) indexOrder(m queued) {
 	work := m.Work()
 
 	active := work.Pending() && !m.Settings.Prohibition.Blocks()
-	if active {
+	if active && !s.letsWorkersPass(m) {
 		competeForFirst(class{work.Kind, work.Reboots()})
 	}
 
@@ -435,16 +435,26 @@ func (s *scheduler) indexControlPlane(m queued) {
 		s.controlPlaneReverting = m.Name
 	}
 
-	down := m.Unavailable || m.Assessment.Current.Version == ""
+	restarting := m.Busy() && s.letsWorkersPass(m)
+	down := (m.Unavailable && !restarting) || m.Assessment.Current.Version == ""
 	needsRepair := !m.Joining && !m.Deleting
 
 	if down && (needsRepair || s.controlPlaneDown == nil) {
 		s.controlPlaneDown = m.Machine
 	}
 
-	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.furthestBehind == nil || needs < s.furthestBehind.Assessment.Component) {
+	needs := m.Assessment.Component
+	if needs != configchange.NoComponent && !s.letsWorkersPass(m) && (s.furthestBehind == nil || needs < s.furthestBehind.Assessment.Component) {
 		s.furthestBehind = m.Machine
 	}
+}
+
+// letsWorkersPass reports whether workers need not wait for a control-plane Machine: it is in the second pass of a
+// Kubernetes upgrade, which another node has passed. Their kubelets depend only on the API servers.
+func (s *scheduler) letsWorkersPass(m queued) bool {
+	work := m.Work()
+
+	return m.ControlPlane && work.FollowsAPIServers() && !work.Reboots() && s.verified[work.Signature]
 }
 
 // stop records that a Machine's failed or stuck operation stops all work of its kind.

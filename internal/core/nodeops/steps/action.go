@@ -16,8 +16,8 @@ type Action interface{ isAction() }
 // These actions can be repeated.
 type (
 	// Pull pulls the images of the work. Before an upgrade, it also tests what else the next boot needs. Afresh first
-	// removes the copies that an earlier attempt has pulled.
-	Pull struct{ Afresh bool }
+	// removes the copies that an earlier attempt has pulled. WithCanary starts the canary pod meanwhile.
+	Pull struct{ Afresh, WithCanary bool }
 
 	// EvictReplicas asks Longhorn to move the node's replicas.
 	EvictReplicas struct{}

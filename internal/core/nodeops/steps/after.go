@@ -113,6 +113,11 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 			o.State.History.MustPullAfresh = false
 		}
 
+		// The Jobs that were started during a long pull have expired, so the run gets a new name.
+		if canary := &o.State.Record.Canary; canary.NeedsBaseline() && o.elapsed() > o.Settings.Canary.Timeout {
+			canary.Started = nodeops.Stamp(o.Now)
+		}
+
 		return o.State.At(stepAfterPull(o, &o.State.Record), o.Now)
 	case Install:
 		return afterInstall(o, o.State, resultSucceeded)

@@ -65,6 +65,49 @@ func needsCanary(o *Operation, work *nodeops.Work) bool {
 	return untested && !repairs && o.Verdict.RunsCanary(o.Settings.Canary, work)
 }
 
+// newCanaryRecord returns the record for work that needs the canary pod. A recent run after the node's previous stage is
+// its baseline. Another node's is not, because a check may always have failed on this one.
+func newCanaryRecord(o *Operation, work *nodeops.Work) nodeops.CanaryRecord {
+	canary := nodeops.CanaryRecord{Started: nodeops.Stamp(o.Now)}
+	last := &o.State.History.Trial
+	laterStage := last.Includes(work) && last.Reversible() && o.Now.Sub(last.Time) < o.Timing.Watch
+
+	if laterStage && len(last.CanaryPassed) > 0 {
+		canary.PassedBefore = last.CanaryPassed
+		canary.Runs = 1
+	}
+
+	return canary
+}
+
+// startCanaryDuringHold starts the run after a live change in the last part of a long healthy period, so that its
+// result is ready when the change is confirmed. s is the state that waits for that period to end.
+func startCanaryDuringHold(o *Operation, s nodeops.State) Decision {
+	canary := &s.Record.Canary
+	healthyFor := o.Now.Sub(s.Record.Healthy.Since)
+	due := healthyFor >= max(o.Timing.Settle, healthyPeriod(o)-o.Timing.Settle)
+
+	switch {
+	case !canary.Wanted(), !due, s.Record.Work.SyncsManifests(): // the run must test the new manifests too
+		return storeOnly(s)
+	case !canary.Hold.Equal(s.Record.Healthy.Since):
+		canary.Hold = s.Record.Healthy.Since
+
+		return storeOnly(s)
+	case o.Canary.AwaitsPeerPod:
+		return Decision{s, StartCanary{}}
+	default:
+		return storeOnly(s)
+	}
+}
+
+// runsCanaryDuringHold reports whether the current run of the canary pod belongs to the current healthy period.
+func (o *Operation) runsCanaryDuringHold() bool {
+	record := &o.State.Record
+
+	return !record.Canary.Hold.IsZero() && record.Canary.Hold.Equal(record.Healthy.Since)
+}
+
 // canaryBeforeStep runs the canary pod before the change, or skips it if it is disabled (no image) or cannot run.
 func canaryBeforeStep(o *Operation) Decision {
 	switch {
@@ -88,12 +131,11 @@ func skipCanary(o *Operation, why string) nodeops.State {
 // recordCanary evaluates the run of the canary pod before the change. It records which checks passed, because only
 // those must pass after the change. If the pod did not start, the operation goes on without it.
 func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
-	var worked []string
+	worked := passedChecks(result)
 
 	for _, check := range result {
 		switch {
 		case check.Problem == "":
-			worked = append(worked, check.Name)
 		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
 			// The leading scheduler may be on another node that already has the change, so require this check afterwards.
 			s.Record.Canary.PassedBefore = []string{check.Name}
@@ -171,6 +213,10 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 		s = s.WithWarning("some checks of the canary pod do not count, because they already failed before the change", problems)
 		s.History.Canary = s.Record.Work.Signature
 
+		if s.History.Trial.Includes(&s.Record.Work) {
+			s.History.Trial.CanaryPassed = passedChecks(result)
+		}
+
 		return awaitWorkloads(o, s.WithWarning("the canary pod could not test these components, whose leader is on an unchanged node", prose.Names(o.Canary.Untested)))
 	}
 
@@ -184,6 +230,16 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	}
 
 	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.FailedCheck})
+}
+
+func passedChecks(result []nodeops.CanaryCheck) (names []string) {
+	for _, check := range result {
+		if check.Problem == "" {
+			names = append(names, check.Name)
+		}
+	}
+
+	return names
 }
 
 // runCanary advances one run of the canary pod by one stage: it starts the Jobs, waits for them, stores their result,

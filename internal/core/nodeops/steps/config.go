@@ -58,11 +58,19 @@ func applyStep(o *Operation) Decision {
 	checks := o.allChecks()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
-	if o.HoldsVIP && canResign && s.Record.Work.InterruptsAPIServer() {
+	if o.HoldsVIP && canResign && s.Record.Work.InterruptsAPIServer() && !releasesVIP(&s.Record.Work) {
 		return storeOnly(s.At(nodeops.StepMoveVIP, o.Now))
 	}
 
 	return startTry(o, s)
+}
+
+// releasesVIP reports whether work hands a virtual IP over by itself. The second pass of a Kubernetes upgrade does, because
+// it restarts the kubelet. The first pass has shown that another node takes the address.
+func releasesVIP(work *nodeops.Work) bool {
+	_, upgradesKubelet := work.UpgradedImages()[health.CheckKubelet]
+
+	return work.FollowsAPIServers() && upgradesKubelet
 }
 
 // maxHandovers is how often one operation tries to move a virtual IP.
@@ -73,9 +81,15 @@ const maxHandovers = 2
 func moveVIPStep(o *Operation) Decision {
 	s := o.State
 
+	// Once the address has moved, the status of the pods that the change is about to replace does not matter. The safety
+	// rules are more lenient with a node that Talos does not call ready, so the other API servers are checked here.
+	movedSafely := !o.HoldsVIP && o.onlyStarting() && o.whyUnsafe() == "" && o.Disruption.APIServers.OthersHealthy(o.Disruption.Machine)
+
 	switch problem := cmp.Or(o.whyUnsafe(), o.worstProblem().Problem); {
 	case o.keepsNewConfig():
 		return storeOnly(s.At(nodeops.StepVerify, o.Now))
+	case movedSafely:
+		return startTry(o, s)
 	case problem != "": // each attempt restarts the kubelet
 		return o.wait("waiting for the node: %s", problem)
 	case o.HoldsVIP && s.Record.VIPHandovers < maxHandovers:
@@ -127,7 +141,7 @@ func tryStep(o *Operation) Decision {
 		return confirmWithWorkloads(o, s)
 	}
 
-	return storeOnly(s)
+	return startCanaryDuringHold(o, s)
 }
 
 // handleProblemInTry handles a new problem of a node in try mode, and records the worst so far as the Harm. It undoes

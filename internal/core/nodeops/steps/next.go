@@ -187,7 +187,7 @@ func enforceDeadline(o *Operation, d Decision) Decision {
 // period, except in try mode.
 func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	record := &d.State.Record
-	if record.Step == nodeops.StepTry || record.Healthy.Since.IsZero() {
+	if record.Step == nodeops.StepTry || record.Healthy.Since.IsZero() || record.Healthy.Starting {
 		return false
 	}
 

@@ -147,6 +147,10 @@ func (o *Operation) Reads() Reads {
 	switch {
 	case record.Step == nodeops.StepTry && o.TakesBack():
 		return 0
+	case record.Step == nodeops.StepTry && !o.runsCanaryDuringHold():
+		return reads &^ ReadsCanary
+	case record.Step == nodeops.StepPull && !record.Canary.NeedsBaseline():
+		return 0
 	case record.Step == nodeops.StepVerify && record.Work.Reboots():
 		return reads &^ ReadsOutages // evicted workloads may not recover until the Node is uncordoned
 	case record.Step == nodeops.StepApply && !checksWorkloads(o):

@@ -124,7 +124,7 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 	s.History.WarnedAt = time.Time{}
 
 	if needsCanary(o, &work) {
-		s.Record.Canary.Started = nodeops.Stamp(o.Now)
+		s.Record.Canary = newCanaryRecord(o, &work)
 	}
 
 	if work.Kind == nodeops.KindUpgrade {
@@ -144,7 +144,7 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 }
 
 func stepAfterPull(o *Operation, record *nodeops.Record) nodeops.Step {
-	if record.Canary.Wanted() {
+	if record.Canary.NeedsBaseline() {
 		return nodeops.StepCanaryBefore
 	}
 
@@ -164,7 +164,8 @@ func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
 }
 
 func pullStep(o *Operation) Decision {
-	return Decision{o.State, Pull{Afresh: o.State.History.MustPullAfresh}}
+	// Without an obstacle, a run that is yet to start awaits its peer pod.
+	return Decision{o.State, Pull{Afresh: o.State.History.MustPullAfresh, WithCanary: o.Canary.AwaitsPeerPod}}
 }
 
 // StartsChange reports whether the next decision may start a reversible config change, and so needs StartFacts.

@@ -72,7 +72,8 @@ var First = []nodeops.Step{nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.S
 // All is the state machine of an operation. docs/node-operations.md is generated from it.
 var All = []Rules{{
 	Step: nodeops.StepPull, run: pullStep,
-	Purpose:    "Pull the new images, replacing the copies of a failed attempt. Before a Talos upgrade, also test the time servers. If either fails or a pull takes more than 25 minutes, the work is postponed.",
+	Purpose:    "Pull the new images, replacing the copies of a failed attempt. Before a Talos upgrade, also test the time servers. If either fails or a pull takes more than 25 minutes, the work is postponed. The canary pod's first run starts meanwhile.",
+	Reads:      ReadsCanary,
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
 	Next: []nodeops.Step{nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
@@ -152,8 +153,8 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepRetest, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepTry, run: tryStep,
-	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy and kept its workloads.",
-	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
+	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy and kept its workloads. The canary pod's second run may start meanwhile.",
+	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages | ReadsCanary,
 	Deadline: confirmation, Overdue: undone,
 	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {

@@ -20,7 +20,9 @@ func (o *Operation) allChecks() health.Checks {
 		checks = append(checks, d.APIServers.Check(d.Machine, o.State.Record.Before.DirectAPI))
 	}
 
-	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, volumesCheck(o), workloadsCheck(o))
+	talos := health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady, Starting: o.Node.AwaitsComponents}
+
+	return append(checks, talos, volumesCheck(o), workloadsCheck(o))
 }
 
 // withBaseline returns the state with the node's health and config before the change.
@@ -57,63 +59,13 @@ func (o *Operation) worstProblem() health.Check {
 	return o.requiredChecks().Worst()
 }
 
-// healthyPeriod is how long the node must pass its checks without a restart. It is long (Stability) where a component
-// may crash late, short (Settle) for most live changes, and zero if little can go wrong.
-func healthyPeriod(o *Operation) time.Duration {
-	// The first node of a pool runs the canary pod. Its workloads may differ, so success in another pool proves little.
-	proven := o.Proven && !o.State.Record.Canary.Wanted()
-	hasStaticPods := slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
-
-	switch work := &o.State.Record.Work; {
-	case o.isSecondAttempt():
-		return o.Timing.Stability // the symptom may take longer to show than it did the first time
-	case work.Light() && (work.LowRisk || proven):
-		return 0
-	case work.Urgent() && o.State.Record.Step == nodeops.StepTry:
-		return o.Timing.Settle
-	case o.Disruption.ControlPlane && !work.Light():
-		return o.Timing.Stability
-	case work.Reboots(): // on a worker
-		return 0
-	case hasStaticPods && !work.Light():
-		return o.Timing.Stability // the kubelet needs time to fetch the user's static pods
-	default:
-		return o.Timing.Settle
-	}
-}
-
-// trackHealthyPeriod reports whether the node has passed its checks for long enough. Call it only while they pass. A
-// restart begins a new period.
-func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
-	s := o.State
-
-	period := healthyPeriod(o)
-	if period == 0 {
-		return s, true
-	}
-
-	checks := o.requiredChecks()
-	if runs := nodeops.Digest(checks.Runs()...); s.Record.Healthy.Runs != runs {
-		s.Record.Healthy = nodeops.Healthy{Since: nodeops.Stamp(o.Now), Runs: runs, Heartbeat: checks.Heartbeat()}
-	}
-
-	if o.Now.Sub(s.Record.Healthy.Since) < period {
-		return s.WithMessage("checking that the node stays healthy for %s", period), false
-	}
-
-	// A Node stays ready for a while after its kubelet has lost the API, so its lease must have been renewed too.
-	if heartbeat := checks.Heartbeat(); heartbeat != "" && heartbeat == s.Record.Healthy.Heartbeat {
-		s.Record.Harm = nodeops.Harm{Problem: "the node's kubelet has not reached the Kubernetes API since the change"}
-
-		return s.WithMessage("%s", s.Record.Harm.Problem), false
-	}
-
-	return s, true
-}
-
 // afterPassing continues after the node has passed its required checks: with the manifests, if they are still to be
 // applied, and otherwise by returning the node to service.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
+	if !o.runsCanaryDuringHold() {
+		s.Record.Canary.Hold = time.Time{}
+	}
+
 	s.Record.PassedNodeChecks = !s.Record.Work.Urgent() // urgent work skips the tests that follow
 	// Verified lets later nodes get the change with fewer checks, so set it only if no doubt remains.
 	workloadsUnchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
@@ -232,12 +184,4 @@ func handleNotReady(o *Operation, cause string) nodeops.State {
 	default:
 		return o.State.Stuck("the node is not ready: %s. %s", problem, obstacle)
 	}
-}
-
-// whileUnhealthy records what the step waits for, and restarts the period for which the node must stay healthy.
-func whileUnhealthy(o *Operation, format string, args ...any) nodeops.State {
-	s := o.State
-	s.Record.Healthy = nodeops.Healthy{}
-
-	return s.WithMessage(format, args...)
 }
