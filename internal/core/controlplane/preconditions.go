@@ -183,11 +183,10 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 			needs = required
 		}
 
-		switch {
-		case other.NodeName != "" && !p.isStarting(other):
+		if other.NodeName == "" || p.isStarting(other) {
+			starting = cmp.Or(starting, p.startProblem(other, needs, m == nil))
+		} else {
 			unhealthy = cmp.Or(unhealthy, p.healthProblem(other, needs))
-		case m != nil || !p.allowsNextMember(other):
-			starting = cmp.Or(starting, p.healthProblem(other, needs))
 		}
 	}
 
@@ -201,6 +200,15 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 	default:
 		return nil
 	}
+}
+
+// startProblem returns why a creation or a deletion must wait for a Machine that is starting, or "".
+func (p *planner) startProblem(m *Machine, needs []string, creates bool) string {
+	if creates && p.allowsNextMember(m) {
+		return ""
+	}
+
+	return p.healthProblem(m, needs)
 }
 
 // allowsNextMember reports whether a scale-up may go on while a Machine starts its Kubernetes components, which takes

@@ -49,7 +49,8 @@ type Node struct {
 	// GoingDown is true during a reboot, shutdown, reset or legacy upgrade.
 	GoingDown bool
 
-	// NotReady is why Talos does not consider the node ready, or empty. AwaitsComponents is true if those of the control plane are the only reason.
+	// NotReady is why Talos does not consider the node ready, or empty. AwaitsComponents is true if the static
+	// pods of the control plane are the only reason.
 	NotReady         string
 	AwaitsComponents bool
 
