@@ -196,6 +196,7 @@ func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *test
 		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
 
 		v := &clusterView{allMachines: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
+		v.machineByName = map[string]*clusterv1.Machine{"w1": f.Machine}
 		passOf(f).addMachines(t.Context(), v, map[string]scope.Result{"w1": f.Result})
 
 		for _, m := range v.Machines {
