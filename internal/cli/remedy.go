@@ -68,6 +68,11 @@ var remedyCommands = []remedyCommand{
 		warning: "A rotation cannot be canceled once it has started.",
 		bind:    bindRotation,
 	},
+	{
+		use: "shutdown", short: "Stop the workloads that use volumes, and switch all nodes off", args: cobra.NoArgs, asks: true,
+		warning: "To start the cluster again, switch its machines on. Until the control plane goes down, --cancel undoes the shutdown.",
+		bind:    bindShutdown,
+	},
 	{use: "delete-cluster", short: "Delete the Cluster and all its Machines", args: cobra.NoArgs, asks: true, run: (*remedy.Cluster).Delete},
 }
 
@@ -78,6 +83,37 @@ func bindRotation(command *cobra.Command) (run, cancel remedy.Request) {
 	command.Flags().BoolVar(&o.ListPods, "list-pods", false, "only list the running pods that started with the old Kubernetes CA")
 
 	return o.Requests()
+}
+
+func bindShutdown(command *cobra.Command) (run, cancel remedy.Request) {
+	o := &remedy.Shutdown{}
+
+	command.Flags().DurationVar(&o.Deadline, "deadline", 0, "skip waits so that the last node begins to shut down within this time, such as 5m")
+
+	return o.Request, (*remedy.Cluster).CancelShutdown
+}
+
+func bindMaintenance(command *cobra.Command) (run, cancel remedy.Request) {
+	o := &remedy.Maintenance{}
+
+	command.Flags().BoolVar(&o.PowerOff, "power-off", false, "also shut the node down")
+	command.Flags().DurationVar(&o.For, "for", 0, "how long the node will be out of service (default 2h); storage systems wait that long before they rebuild")
+	command.Flags().StringVar(&o.Reason, "reason", "", "why, for the status and the history")
+
+	return o.Start, nil
+}
+
+func newMaintenanceCommand(streams genericiooptions.IOStreams) *cobra.Command {
+	command := &cobra.Command{Use: "maintenance", Short: "Take a host out of service for a repair, and return it", Args: cobra.NoArgs, RunE: printHelp}
+
+	for _, r := range []remedyCommand{
+		{use: "start HOST", short: "Drain a host once that is safe, and keep it out of service", args: cobra.ExactArgs(1), bind: bindMaintenance},
+		{use: "end HOST", short: "Verify a host and its volumes, and return it to service", args: cobra.ExactArgs(1), run: (*remedy.Cluster).EndMaintenance},
+	} {
+		command.AddCommand(r.command(streams))
+	}
+
+	return command
 }
 
 func (r remedyCommand) long() string {

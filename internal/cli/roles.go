@@ -15,7 +15,7 @@ import (
 // lesserRoles are the shipped roles of the commands that need less than the admin's.
 var lesserRoles = map[string]string{
 	"plan": "viewer", "history": "viewer", "ui": "viewer",
-	"reboot": "operator", "abort": "operator", "retry": "operator",
+	"reboot": "operator", "abort": "operator", "retry": "operator", "start": "operator", "end": "operator",
 }
 
 // namingRole makes a command, or its subcommands, name the role that it needs if RBAC denies a request.

@@ -120,7 +120,9 @@ Secrets are never shown unless --show-secrets is given.`,
 		withDir(newUICommand(streams)),
 		newStorageCommand(streams),
 	)
-	addGroup(command, "Request an action", xslices.Map(remedyCommands, func(r remedyCommand) *cobra.Command { return withDir(r.command(streams)) })...)
+
+	requests := xslices.Map(remedyCommands, func(r remedyCommand) *cobra.Command { return withDir(r.command(streams)) })
+	addGroup(command, "Request an action", append(requests, withDir(newMaintenanceCommand(streams)))...)
 	addGroup(command, "Back up and restore", withDir(newEtcdCommand(streams)))
 	addGroup(command, "Move in or out",
 		newAdoptCommand(streams),

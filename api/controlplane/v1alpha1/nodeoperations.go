@@ -59,7 +59,8 @@ const (
 	// GatesHookAnnotation holds the drain of a deleted Machine until the gates with deletions: Hold are open.
 	GatesHookAnnotation = clusterv1.PreDrainDeleteHookAnnotationPrefix + "/ichor-gates"
 
-	// AfterRebootHookAnnotation keeps a deleted Machine, and with it the record of its operation, until hooks.afterReboot has run.
+	// AfterRebootHookAnnotation keeps a deleted Machine, and with it the record of its operation, until hooks.afterReboot has run
+	// and a pause of rebuilds has ended.
 	AfterRebootHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/ichor-after-reboot"
 )
 

@@ -58,6 +58,10 @@ type TalosControlPlaneSpec struct {
 	// rotate requests the rotation of a CA.
 	// +optional
 	Rotate RotateSpec `json:"rotate,omitempty,omitzero"`
+
+	// shutdown requests that all nodes of the Cluster are switched off. Switching them on again needs no request.
+	// +optional
+	Shutdown ShutdownSpec `json:"shutdown,omitempty,omitzero"`
 }
 
 // ControlPlaneOrigin specifies whether a control plane ran before its TalosControlPlane existed.

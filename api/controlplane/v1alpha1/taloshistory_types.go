@@ -23,7 +23,7 @@ type HistoryEntry struct {
 	// +kubebuilder:validation:MaxLength=512
 	ID string `json:"id,omitempty"`
 
-	// kind is Upgrade, Config, Reboot, Delete, Retry or Consent.
+	// kind is Upgrade, Config, Reboot, Maintenance, Shutdown, Start, Delete, Retry or Consent.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32

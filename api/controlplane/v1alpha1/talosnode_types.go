@@ -16,7 +16,7 @@ const (
 	TalosNodeEffectiveCondition = "Effective"
 )
 
-// TalosNodeSpec holds your requests for a node. Each new value of a field is one request.
+// TalosNodeSpec holds your requests for a node. Each new value of reboot, abort or retry is one request.
 // +kubebuilder:validation:MinProperties=0
 type TalosNodeSpec struct {
 	// reboot requests a reboot, which waits for the safety rules. Remove it to cancel a reboot that has not started.
@@ -36,6 +36,10 @@ type TalosNodeSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Retry string `json:"retry,omitempty"`
+
+	// maintenance takes the node out of service, once the safety rules allow that. Remove it to return the node.
+	// +optional
+	Maintenance NodeMaintenance `json:"maintenance,omitempty,omitzero"`
 
 	// requestedBy names the users who set the other fields. The webhook sets it.
 	// +optional
@@ -62,6 +66,12 @@ type Requesters struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	Retry string `json:"retry,omitempty"`
+
+	// maintenance is the user who set, changed or removed spec.maintenance.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=512
+	Maintenance string `json:"maintenance,omitempty"`
 }
 
 // TalosNodeStatus reports what a node runs, what happens to it next, and what blocks that.
@@ -152,7 +162,7 @@ type NodeVersions struct {
 // NodeOperation describes the running or next operation of a node.
 // +kubebuilder:validation:MinProperties=1
 type NodeOperation struct {
-	// kind is Upgrade, Config, Reboot or Delete.
+	// kind is Upgrade, Config, Reboot, Maintenance or Delete.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
@@ -164,7 +174,7 @@ type NodeOperation struct {
 	// +kubebuilder:validation:MaxLength=8192
 	Description string `json:"description,omitempty"`
 
-	// effect is what it interrupts: None, Restart of services, Network, Reboot or Deletion.
+	// effect is what it interrupts: None, Restart of services, Network, Reboot, Maintenance or Deletion.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32

@@ -102,3 +102,5 @@ spec:
       tolerations:
       - effect: NoSchedule
         key: node-role.kubernetes.io/control-plane
+      - effect: NoSchedule
+        key: controlplane.ichor.maesh.dev/shut-down

@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/replacement"
 )
 
@@ -72,7 +73,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 }
 
 func specChanged(before, after *controlplanev1.TalosControlPlane) bool {
-	return before.Generation != after.Generation
+	return before.Generation != after.Generation || power.Suspends(before) != power.Suspends(after)
 }
 
 // machineChanged ignores the steps of node operations.
@@ -87,6 +88,7 @@ func inputsOf(m *clusterv1.Machine) map[string]string {
 	for _, key := range []string{
 		controlplanev1.DeletionGuardAnnotation, bootstrapv1.AcceptDataLossAnnotation, controlplanev1.ConsentsAnnotation, clusterv1.DeleteMachineAnnotation,
 		clusterv1.PendingAcknowledgeMoveAnnotation, clusterv1.UpdateInProgressAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
+		controlplanev1.RequestsAnnotation,
 	} {
 		if value, set := m.Annotations[key]; set {
 			inputs[key] = value

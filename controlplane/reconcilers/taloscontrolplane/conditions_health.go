@@ -138,6 +138,8 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	switch {
 	case seen.snapshot.ControlPlane.Deleting:
 		return falseCondition(condition, controlplanev1.NotAvailableReason, "The control plane is being deleted")
+	case seen.snapshot.ControlPlane.Shutdown == controlplanev1.ShutDownReason:
+		return falseCondition(condition, controlplanev1.ShutDownReason, "The cluster is shut down")
 	case seen.snapshot.ControlPlane.SecondCluster != "":
 		return falseCondition(condition, controlplanev1.PlanSecondClusterReason, seen.snapshot.ControlPlane.SecondCluster)
 	case !seen.initialized():

@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/consents"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -45,6 +46,10 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 	}
 
 	seen.operations = schedule.SummaryOf(seen.controlPlane)
+
+	if power.Suspends(seen.controlPlane) {
+		seen.snapshot.ControlPlane.Shutdown = power.RecordOf(seen.controlPlane).Reason()
+	}
 
 	// If a Machine's config change cannot be applied in place, the fallback of the InPlace strategy must handle it.
 	for i := range seen.snapshot.Machines {
@@ -124,7 +129,8 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 		tcp.Status.Nodes = controlplanev1.NodesStatus{TalosVersion: summary.TalosVersion, Progress: fmt.Sprintf("%d/%d", summary.UpToDate, summary.Total)}
 	}
 
-	controlPlaneIdle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
+	bothShutDown := power.IsReason(decision.Reason) && power.IsReason(condition.Reason)
+	controlPlaneIdle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason || bothShutDown
 	explainedByOperation := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
 		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
 

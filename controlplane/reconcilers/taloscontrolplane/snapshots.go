@@ -44,6 +44,10 @@ func reportSnapshots(seen *observation) {
 		return
 	}
 
+	if seen.snapshot.ControlPlane.Shutdown != "" { // no snapshot is due
+		return
+	}
+
 	var initialized time.Time
 	if conditions.IsTrue(tcp, controlplanev1.InitializedCondition) {
 		initialized = conditions.Get(tcp, controlplanev1.InitializedCondition).LastTransitionTime.Time

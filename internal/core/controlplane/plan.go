@@ -66,6 +66,7 @@ var phases = []phase{
 	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", planDeletion},
 	{"Without a Cluster nothing can be decided.", clusterMissing},
 	{"While a restore deletes the Machines, none is replaced, protected or removed from etcd.", restoreHold},
+	{"The members of a cluster that is shut down are off on purpose.", waitWhileShutDown},
 	{"While a second cluster serves, what Cluster API reports about the Nodes may be from that one.", waitForOneCluster},
 	{"A control-plane Machine without an owner is adopted before it is counted.", planAdoption},
 	{"Every Machine gets the etcd hook before anything may delete it.", planHooks},
@@ -236,6 +237,14 @@ func waitWhilePaused(p *planner) *Decision {
 	default:
 		return nil
 	}
+}
+
+func waitWhileShutDown(p *planner) *Decision {
+	if p.ControlPlane.Shutdown == "" {
+		return nil
+	}
+
+	return wait(p.ControlPlane.Shutdown, "No Machine is changed until the cluster has returned from its shutdown")
 }
 
 func clusterMissing(p *planner) *Decision {

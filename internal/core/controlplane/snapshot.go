@@ -96,6 +96,9 @@ type ControlPlane struct {
 	// SecondCluster says what serves other data than the members, or is empty.
 	SecondCluster string
 
+	// Shutdown is the reason while the cluster is being shut down, is off or is starting, and otherwise empty.
+	Shutdown string
+
 	// Activated is true once node operations are.
 	Activated bool
 

@@ -117,6 +117,10 @@ func openAccount(work *Work, idle *State, c *Circumstances) Account {
 		account.RequestedBy = idle.Requests.Reboot.By
 	}
 
+	if work.Kind == KindMaintenance {
+		account.RequestedBy = idle.Requests.Maintenance.By
+	}
+
 	return account
 }
 
@@ -150,8 +154,9 @@ func (r *Record) downtime(next Step, c *Circumstances) time.Duration {
 	reboots := r.Step == StepReboot || r.Step == StepRebootAgain || r.Step == StepRollback
 	wentDown := next == StepVerify || next == StepRecover || c.Node.BootID != r.Before.BootID
 	checksBoot := (r.Step == StepVerify || r.Step == StepRecover) && (r.Work.Reboots() || r.Cordoned)
+	inMaintenance := r.Step == StepPowerOff || r.Step == StepOutOfService
 
-	if (reboots && wentDown) || checksBoot {
+	if (reboots && wentDown) || checksBoot || inMaintenance {
 		return max(cmp.Or(r.Healthy.Since, Stamp(c.Now)).Sub(r.Since), 0)
 	}
 
@@ -161,7 +166,8 @@ func (r *Record) downtime(next Step, c *Circumstances) time.Duration {
 // noteWait keeps the record's message if the step is slow, and no other message has lasted as long.
 func (r *Record) noteWait(now time.Time) {
 	checking := []Step{StepTry, StepUndo, StepVerify, StepRecover, StepRetest, StepCompare, StepCanaryBefore, StepCanaryAfter}
-	blocked := r.Stuck || (now.Sub(r.Since) >= notableWait && !slices.Contains(checking, r.Step))
+	expected := slices.Contains(checking, r.Step) || r.Step == StepOutOfService
+	blocked := r.Stuck || (now.Sub(r.Since) >= notableWait && !expected)
 	waited := Stamp(now).Sub(cmp.Or(r.Account.MessageSince, r.Since))
 
 	if blocked && r.Message != "" && waited > r.Account.Waited {
@@ -218,6 +224,7 @@ func (s State) hasEffect(work *Work, node *Node) bool {
 		return Hash(node.Active) == work.ConfigHash
 	case KindReboot:
 		return s.History.HandledRebootRequest == work.Goal
+	case KindMaintenance: // It leaves nothing behind.
 	}
 
 	return false
@@ -229,7 +236,7 @@ func (s State) whyAbandoned(record *Record, c *Circumstances) string {
 	switch {
 	case c.Deleting:
 		return "the Machine is being deleted"
-	case c.Assessment.Supersedes(record.Work.Kind, record.Work.Goal):
+	case c.Assessment.Supersedes(record.Work.Kind, record.Work.Goal), record.Work.Kind == KindMaintenance && !s.Requests.Maintenance.Wanted():
 		return "the work is no longer wanted"
 	case investigation.Started() && s.History.Trial.Includes(&record.Work):
 		return "the change was reverted, to see whether it is the cause: " + investigation.Problem

@@ -13,11 +13,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// causeOf names the input whose change has led to the work. It is empty for a request, and if that input is unknown.
+// causeOf names the input whose change has led to the work. It is empty for a requested reboot, and if that input is unknown.
 func causeOf(work *Work, state *State, c *Circumstances) string {
 	switch {
 	case work.Kind == KindReboot:
 		return ""
+	case work.Kind == KindMaintenance:
+		return state.Requests.Maintenance.Spec.Reason
 	case work.Kind == KindUpgrade:
 		return prose.JoinNonEmpty(": ", clusterConfigIn(c.DesiredInputs()), "Talos "+work.Target.String())
 	case work.TakesBack() && state.History.Trial.Investigation.AwaitsComparison():

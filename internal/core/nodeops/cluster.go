@@ -124,13 +124,13 @@ func (m *Machine) NeedsSnapshot() bool {
 }
 
 // Busy reports whether an operation is changing the node or checking the result, so that the node may be unhealthy for
-// that reason. It is false in the steps that follow the checks or an undo, and once the operation is stuck.
+// that reason. It is false in the steps that follow the checks or an undo, during a maintenance, and once the operation is stuck.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
 	checksPassed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
 	changeUndone := record.Step == StepRetest || record.Step == StepCompare
 
-	return m.State.Running() && !checksPassed && !changeUndone && !record.Stuck
+	return m.State.Running() && !checksPassed && !changeUndone && !record.Stuck && !m.State.OutOfService()
 }
 
 // SoleControlPlane returns the cluster's only control-plane Machine, or nil. While that Machine reboots, workers lose

@@ -34,6 +34,9 @@ type History struct {
 	// Sync is pending until the cluster has the manifests of the node's config.
 	Sync ManifestSync `json:"sync,omitzero"`
 
+	// Rebuilds is pending from the drain for a maintenance until the storage systems have their own settings again.
+	Rebuilds RebuildPause `json:"rebuilds,omitzero"`
+
 	// DeferredCleanup is the cleanup that an operation could not do without the Kubernetes API. It runs once the API is back.
 	DeferredCleanup *Record `json:"owed,omitempty"`
 

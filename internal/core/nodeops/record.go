@@ -102,6 +102,9 @@ type Record struct {
 	// Evicting is true if Longhorn may have been asked to evict the node's replicas.
 	Evicting bool `json:"evicting,omitempty"`
 
+	// Absence is set only for a maintenance.
+	Absence Absence `json:"absence,omitzero"`
+
 	// Hooks is set from before the first hook starts until the second has succeeded.
 	Hooks HookRecord `json:"hooks,omitzero"`
 

@@ -17,6 +17,9 @@ type Requests struct {
 	// RebootRemoved is true if the last delivery found that a user had removed spec.reboot.
 	RebootRemoved bool `json:"rebootRemoved,omitempty"`
 
+	// Maintenance is the last maintenance that was requested.
+	Maintenance Maintenance `json:"maintenance,omitzero"`
+
 	// Aborting is the stored form of State.Abort.
 	Aborting bool `json:"aborting,omitempty"`
 

@@ -166,14 +166,18 @@ func (s State) Store(annotations map[string]string) error {
 
 // storeForClusterAPI sets the deletion hook and suspends remediation as the state requires.
 func (s State) storeForClusterAPI(annotations map[string]string) {
-	// A deletion hook keeps the Machine until its after-reboot Job has run.
+	// A deletion hook keeps the Machine until its after-reboot Job has run, and storage systems rebuild its data again.
 	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
 
-	if deferred := s.History.DeferredCleanup; s.Record.Hooks.InProgress() || (deferred != nil && deferred.Hooks.InProgress()) {
+	deferred := s.History.DeferredCleanup
+	jobPending := s.Record.Hooks.InProgress() || (deferred != nil && deferred.Hooks.InProgress())
+
+	if jobPending || s.History.Rebuilds.Pending() {
 		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 
-	suspend := s.Running() && !s.Record.Step.InService() // no remediation until the node is back in service
+	// No remediation until the node is back in service.
+	suspend := (s.Running() && !s.Record.Step.InService()) || s.Requests.Maintenance.Wanted()
 
 	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
 	case suspend && !set:

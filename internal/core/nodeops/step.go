@@ -5,8 +5,8 @@ package nodeops
 // Step is the part of an operation that is running. Steps are stored in annotations: never rename one.
 type Step string
 
-// The steps of an operation. Install, Reboot, RebootAgain, Try and Rollback are recorded before their call, so the call
-// may or may not have reached the node.
+// The steps of an operation. Install, Reboot, RebootAgain, PowerOff, Try and Rollback are recorded before their call,
+// so the call may or may not have reached the node.
 const (
 	StepPull         Step = "Pull"
 	StepCanaryBefore Step = "CanaryBefore"
@@ -18,6 +18,8 @@ const (
 	StepInstall      Step = "Install"
 	StepRecheck      Step = "Recheck"
 	StepReboot       Step = "Reboot"
+	StepPowerOff     Step = "PowerOff"
+	StepOutOfService Step = "OutOfService"
 	StepApply        Step = "Apply"
 	StepMoveVIP      Step = "MoveVIP"
 	StepTry          Step = "Try"
@@ -57,6 +59,8 @@ func (s Step) Awaits() string {
 		return "waiting for the installer"
 	case StepReboot, StepRebootAgain, StepRollback:
 		return "waiting for the node to boot"
+	case StepPowerOff:
+		return "waiting for the node to shut down"
 	default:
 		return ""
 	}

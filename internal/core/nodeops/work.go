@@ -22,7 +22,13 @@ const (
 	KindUpgrade Kind = "Upgrade"
 	KindConfig  Kind = "Config"
 	KindReboot  Kind = "Reboot"
+
+	// KindMaintenance keeps the drained node out of service where the others reboot it.
+	KindMaintenance Kind = "Maintenance"
 )
+
+// OnRequest reports whether a user asks for the operation on one node, so that it is part of no rollout.
+func (k Kind) OnRequest() bool { return k == KindReboot || k == KindMaintenance }
 
 // System identifies an installed Talos image.
 type System struct {
@@ -121,6 +127,9 @@ type Work struct {
 	Impact  Impact  `json:"-"`
 	Purpose Purpose `json:"-"`
 
+	// PowersOff is true for a maintenance that shuts the node down.
+	PowersOff bool `json:"powersOff,omitempty"`
+
 	// Formats is true if the config adds or changes a volume, which Talos may create on a disk.
 	Formats bool `json:"formats,omitempty"`
 
@@ -196,7 +205,7 @@ func (w Work) UpgradedImages() map[string]string {
 	return images
 }
 
-// Reboots reports whether the work reboots the node.
+// Reboots reports whether the work reboots the node. A maintenance counts, because it drains and may stop the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
 
 // RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Those of the Talos CA are light.
@@ -219,7 +228,7 @@ func (w Work) Urgent() bool {
 func (w Work) CanRepair() bool {
 	update := w.Purpose == PurposeUpdate || w.Purpose == PurposeRepair
 
-	return update && w.Impact == ImpactReboot && w.Kind != KindUpgrade && w.Component == ""
+	return update && w.Impact == ImpactReboot && (w.Kind == KindConfig || w.Kind == KindReboot) && w.Component == ""
 }
 
 // GoesBack reports whether the work leads to a config that the node has run before.

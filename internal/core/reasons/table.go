@@ -149,6 +149,15 @@ var table = map[string]Row{
 	controlplanev1.OperationFailedReason:        {Class: NeedsUser, Urgency: 4},
 	controlplanev1.OperationStuckReason:         {Class: NeedsUser, Urgency: 3},
 
+	// Maintenance and shutdown.
+	controlplanev1.InMaintenanceReason:       {Class: Wait, Urgency: 1, Expected: true, Scheduled: true, HoldsPlanned: true},
+	controlplanev1.MaintenanceOverdueReason:  {Class: NeedsUser, Urgency: 3},
+	controlplanev1.PowerOffUnsupportedReason: {Class: NeedsUser},
+	controlplanev1.ShuttingDownReason:        {Class: Progress},
+	controlplanev1.ShutDownReason:            {Class: Wait, Expected: true, Scheduled: true},
+	controlplanev1.StartingUpReason:          {Class: Progress},
+	controlplanev1.StartOverdueReason:        {Class: NeedsUser},
+
 	// Rollout progress.
 	controlplanev1.RolledOutReason:         {Class: Done},
 	controlplanev1.RolloutPendingReason:    {Class: Progress},

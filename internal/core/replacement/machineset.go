@@ -94,7 +94,8 @@ func (p *planner) decideOnMember(set *clusterv1.MachineSet, m *clusterv1.Machine
 		return Decision{Chosen: surplus && set.DeletionTimestamp.IsZero()}
 	}
 
-	heldForData := awaitsRemediation(m) && !isReady(m) && hold.Reason != controlplanev1.MachineRemediationDeferredReason
+	mayReturn := hold.Reason == controlplanev1.MachineRemediationDeferredReason || p.absentOnRequest(m).Blocks()
+	heldForData := awaitsRemediation(m) && !isReady(m) && !mayReturn
 
 	return Decision{Guarded: true, Hold: hold, HeldForData: heldForData, SetAside: heldForData}
 }

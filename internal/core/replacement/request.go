@@ -3,6 +3,7 @@
 package replacement
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +16,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -131,6 +133,7 @@ func erasesHostForInPlaceFields(deployment *clusterv1.MachineDeployment, set, su
 // admit asks the admission for a Machine's deletion, and counts its node as leaving if that may begin.
 func (p *planner) admit(m *clusterv1.Machine, request admission.Request) admission.Blocker {
 	request.Machine = m.Name
+	request.Permission = cmp.Or(p.absentOnRequest(m), request.Permission)
 	request.Safety = func() admission.Blocker { return p.checkStorage(m) }
 
 	// The hooks order the deletions that have begun.
@@ -140,6 +143,20 @@ func (p *planner) admit(m *clusterv1.Machine, request admission.Request) admissi
 	}
 
 	return decision.Blocker
+}
+
+// absentOnRequest blocks the deletion of a Machine that the user has taken out of service, alone or with its cluster.
+// Cluster API would choose it first, because its Node is not ready.
+func (p *planner) absentOnRequest(m *clusterv1.Machine) admission.Blocker {
+	if power.Suspends(p.ControlPlane) {
+		return admission.Blocked(controlplanev1.ShutDownReason, "the cluster is shut down")
+	}
+
+	if state, _ := nodeops.StateOf(m); state.Requests.Maintenance.Wanted() || state.Record.Work.Kind == nodeops.KindMaintenance {
+		return admission.Blocked(controlplanev1.InMaintenanceReason, "its node is in maintenance")
+	}
+
+	return admission.Blocker{}
 }
 
 // checkStorage blocks a deletion that the Machine's storage hooks would not let finish.

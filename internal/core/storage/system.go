@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
@@ -27,11 +28,26 @@ type System interface {
 	// Repair is Reboot for a node that may be why the system is degraded. It protects only what still serves.
 	Repair(Request) Verdict
 
+	// Absence describes what it means for the data that the node is out of service.
+	Absence(Request) Absence
+
 	// Delete checks that the node may be drained and removed for good.
 	Delete(Request) Verdict
 
 	// Erase checks only that no data is lost with the node's disks. It is the last check before a reset.
 	Erase(Request) Verdict
+}
+
+// Absence is the state of a storage system without one node.
+type Absence struct {
+	// AtRisk is a sentence about the data that depends on the node, or empty.
+	AtRisk string
+
+	// Failure describes a copy that is lost on a node which is not disrupted on purpose, or is empty.
+	Failure string
+
+	// HasReplica and HasOSD are true if Longhorn and Ceph would rebuild data of the node.
+	HasReplica, HasOSD bool
 }
 
 // Systems is a System whose verdict is the worst of its members. Without members it permits everything.
@@ -57,6 +73,19 @@ func (s Systems) Reboot(request Request) Verdict { return s.ask(System.Reboot, r
 
 // Repair implements System.
 func (s Systems) Repair(request Request) Verdict { return s.ask(System.Repair, request) }
+
+// Absence implements System.
+func (s Systems) Absence(request Request) (all Absence) {
+	for _, system := range s {
+		one := system.Absence(request)
+		all = Absence{
+			AtRisk: prose.JoinNonEmpty(". ", all.AtRisk, one.AtRisk), Failure: cmp.Or(all.Failure, one.Failure),
+			HasReplica: all.HasReplica || one.HasReplica, HasOSD: all.HasOSD || one.HasOSD,
+		}
+	}
+
+	return all
+}
 
 // Delete implements System. It permits a machine that is gone: waiting would save no data, and block its replacement.
 func (s Systems) Delete(request Request) Verdict {

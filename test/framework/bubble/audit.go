@@ -176,7 +176,7 @@ func (c *Cluster) Order() []string {
 // callNames holds the Talos calls that change a node, except those with a mode.
 var callNames = map[string]string{
 	"ImagePull": "Pull", "ImageService/Pull": "Pull", "LifecycleService/Upgrade": "Install", "Upgrade": "Upgrade", "Rollback": "Rollback",
-	"ServiceRestart": "MoveVIP", "EtcdForfeitLeadership": "ForfeitLeadership",
+	"ServiceRestart": "MoveVIP", "EtcdForfeitLeadership": "ForfeitLeadership", "Shutdown": "Shutdown",
 }
 
 func callName(method string, request any) string {
@@ -205,6 +205,12 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	}
 
 	a.Log(name, "  calls "+call)
+
+	if call == "Shutdown" && a.Shutdown().Active() {
+		a.checkClusterShutdown(node, machine)
+
+		return
+	}
 
 	if call == "Pull" && node.ControlPlane() && record.ID == "" && slices.ContainsFunc(a.Machines(), pullsForControlPlane) {
 		return
@@ -236,7 +242,7 @@ func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, ca
 		previous := version.EtcdOf(nodeopstest.Must(version.ParseTalos(record.Before.System.Version)))
 		a.Never(!node.ControlPlane() || (previous != "" && version.EtcdReads(previous, node.EtcdStorageVersion())), "an install on %s deletes a usable rollback image", name)
 		a.Add(name, earlierInstalls, 1)
-	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install":
+	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install", call == "Shutdown":
 		a.checkReboot(node, machine, call)
 	case call == "Rollback":
 		a.checkControlPlaneSurvives(node, call, true)
@@ -405,7 +411,9 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 	}
 
 	a.Never(unpaired && !givenUp, "the operation on %s ends without its second hook", name)
-	a.Never(metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.AfterRebootHookAnnotation), "the operation on %s leaves its deletion hook behind", name)
+
+	keepsHook := metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.AfterRebootHookAnnotation) && !after.History.Rebuilds.Pending()
+	a.Never(keepsHook, "the operation on %s leaves its deletion hook behind", name)
 	a.Never(!before.Abort && machine.DeletionTimestamp.IsZero() && a.Cordoned(name), "the operation on %s leaves it cordoned", name)
 }
 
@@ -434,7 +442,7 @@ func (a *audit) checkCluster() {
 		}
 
 		waits := time.Since(record.Since) > longestStep && time.Since(record.Progress.Time) > longestStep
-		a.Never(waits && !record.Stuck, "step %s on %s waits without becoming stuck", record.Step, machine.Name)
+		a.Never(waits && !record.Stuck && record.Step != nodeops.StepOutOfService, "step %s on %s waits without becoming stuck", record.Step, machine.Name)
 	}
 
 	a.Never(disrupted[true] > 1, "two control-plane nodes are disrupted at once")

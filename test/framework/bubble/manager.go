@@ -53,6 +53,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -289,15 +291,30 @@ func (c *Cluster) patchFromManager(ctx context.Context, api client.WithWatch, ob
 		return err
 	}
 
-	if err := api.Patch(ctx, object, patch, options...); err != nil || !isMachine {
+	if err := api.Patch(ctx, object, patch, options...); err != nil {
 		return err
+	}
+
+	if tcp, isControlPlane := object.(*controlplanev1.TalosControlPlane); isControlPlane {
+		c.holdAt(ctx, ClusterName, nodeops.Step(power.RecordOf(tcp).Step))
+	}
+
+	if !isMachine {
+		return ctx.Err()
 	}
 
 	c.Audit.checkTransition(before, machine)
 
-	from, to := stateOf(before).Record.Step, stateOf(machine).Record.Step
+	if from, to := stateOf(before).Record.Step, stateOf(machine).Record.Step; from != to {
+		c.holdAt(ctx, machine.Name, to)
+	}
 
-	if b := c.breakpoint.Load(); b != nil && b.machine == machine.Name && b.step == to && from != to && !b.isReached() {
+	return ctx.Err()
+}
+
+// holdAt waits if the step that a Machine or the Cluster has just stored is the breakpoint.
+func (c *Cluster) holdAt(ctx context.Context, name string, step nodeops.Step) {
+	if b := c.breakpoint.Load(); b != nil && b.machine == name && b.step == step && !b.isReached() {
 		close(b.reached)
 
 		select {
@@ -305,6 +322,4 @@ func (c *Cluster) patchFromManager(ctx context.Context, api client.WithWatch, ob
 		case <-ctx.Done():
 		}
 	}
-
-	return ctx.Err()
 }

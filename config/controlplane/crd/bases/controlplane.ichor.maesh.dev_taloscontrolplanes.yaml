@@ -1305,6 +1305,27 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              shutdown:
+                description: shutdown requests that all nodes of the Cluster are switched
+                  off. Switching them on again needs no request.
+                properties:
+                  deadline:
+                    description: deadline is when the last node must have begun to
+                      shut down. Ichor skips waits to meet it. Defaults to none.
+                    format: date-time
+                    type: string
+                  time:
+                    description: time is when the shutdown begins. Each new value
+                      is one request, which expires if it has not begun within an
+                      hour.
+                    format: date-time
+                    type: string
+                required:
+                - time
+                type: object
+                x-kubernetes-validations:
+                - message: deadline must be after time
+                  rule: '!has(self.deadline) || self.deadline > self.time'
               talosConfigSpec:
                 description: talosConfigSpec is the spec of the machines' TalosConfigs.
                 properties:

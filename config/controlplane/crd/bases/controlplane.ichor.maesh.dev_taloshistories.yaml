@@ -98,8 +98,8 @@ spec:
                       minLength: 1
                       type: string
                     kind:
-                      description: kind is Upgrade, Config, Reboot, Delete, Retry
-                        or Consent.
+                      description: kind is Upgrade, Config, Reboot, Maintenance, Shutdown,
+                        Start, Delete, Retry or Consent.
                       maxLength: 32
                       minLength: 1
                       type: string

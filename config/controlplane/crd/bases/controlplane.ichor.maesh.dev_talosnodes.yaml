@@ -101,6 +101,33 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              maintenance:
+                description: maintenance takes the node out of service, once the safety
+                  rules allow that. Remove it to return the node.
+                properties:
+                  durationSeconds:
+                    description: |-
+                      durationSeconds is how long the node is expected to be out of service, counted from the end of its drain. Storage
+                      systems wait that long before they rebuild its data. Afterwards, Ichor alerts, and the maintenance goes on.
+                    format: int32
+                    maximum: 2592000
+                    minimum: 60
+                    type: integer
+                  mode:
+                    description: mode PowerOff also shuts the node down. Defaults
+                      to Drain. Changing it ends the maintenance, and starts another.
+                    enum:
+                    - Drain
+                    - PowerOff
+                    type: string
+                  reason:
+                    description: reason appears in the status and in the history.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                required:
+                - durationSeconds
+                type: object
               reboot:
                 description: reboot requests a reboot, which waits for the safety
                   rules. Remove it to cancel a reboot that has not started.
@@ -114,6 +141,12 @@ spec:
                 properties:
                   abort:
                     description: abort is the user who set spec.abort.
+                    maxLength: 512
+                    minLength: 1
+                    type: string
+                  maintenance:
+                    description: maintenance is the user who set, changed or removed
+                      spec.maintenance.
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -258,7 +291,7 @@ spec:
                     type: string
                   effect:
                     description: 'effect is what it interrupts: None, Restart of services,
-                      Network, Reboot or Deletion.'
+                      Network, Reboot, Maintenance or Deletion.'
                     maxLength: 32
                     minLength: 1
                     type: string
@@ -268,7 +301,7 @@ spec:
                     minLength: 1
                     type: string
                   kind:
-                    description: kind is Upgrade, Config, Reboot or Delete.
+                    description: kind is Upgrade, Config, Reboot, Maintenance or Delete.
                     maxLength: 32
                     minLength: 1
                     type: string

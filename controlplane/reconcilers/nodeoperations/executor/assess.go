@@ -31,6 +31,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -222,7 +223,7 @@ func (a *assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.N
 
 	return nodeops.Digest(string(node.Active), string(node.Persistent), fmt.Sprint(a.scope.Basis(a.machine),
 		a.machine.UID, a.machine.Generation, a.machine.Labels, scope.NodeInfo(a.machine).KubeletVersion, a.state.Requests.RebootGoal,
-		a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
+		a.state.Requests.Maintenance, a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
 		history.HandledRebootRequest, history.InstalledUpgrade != nil, history.LastConfigReboot, a.state.Interrupted(), node.Facts(), takeBackTarget,
 		a.state.Volumes, annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(config),
 		consents.Read(annotations)))
@@ -281,6 +282,7 @@ func (a *assessor) subject(
 		Node: node, History: a.state.History, Interrupted: a.state.Interrupted(), KnownVolumes: a.state.Volumes,
 		Annotations: a.machine.Annotations, ProviderID: a.machine.Spec.ProviderID, KubeletVersion: scope.NodeInfo(a.machine).KubeletVersion,
 		ReportConfig: a.reportConfig, TakeBack: a.takesBack, RebootGoal: a.state.Requests.RebootGoal,
+		Maintenance: a.state.Requests.Maintenance, StaysOn: power.StaysOn(a.machine.Spec.InfrastructureRef.Kind, node.Platform),
 	}
 
 	if subject.InputErr == nil {

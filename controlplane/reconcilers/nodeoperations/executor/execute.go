@@ -53,7 +53,7 @@ func (a *actor) execute(ctx context.Context, decision *steps.Decision) error {
 		return a.execute(ctx, new(steps.Next(a.observed.facts)))
 	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
-		steps.StartCanary, steps.StopCanary:
+		steps.StartCanary, steps.StopCanary, steps.HandOver, steps.PowerOff, steps.PauseRebuilds:
 	}
 
 	return a.act(ctx, decision)
@@ -178,6 +178,12 @@ func (a *actor) dispatch(ctx context.Context, decision *steps.Decision) (err err
 		return install(ctx, a.scope, machine.Name, facts, once)
 	case steps.Reboot:
 		return a.reboot(ctx, &decision.State.Record.Work, once)
+	case steps.PowerOff:
+		return a.powerOff(ctx, once)
+	case steps.HandOver:
+		a.handOver(ctx)
+	case steps.PauseRebuilds:
+		return a.pauseRebuilds(ctx, action.Wait)
 	case steps.Rollback:
 		a.forwardLeadership(ctx)
 
@@ -324,14 +330,20 @@ func (a *actor) reboot(ctx context.Context, work *nodeops.Work, once talos.Once)
 
 	a.forwardLeadership(ctx)
 
-	// Only this node can run the manager. If it stayed cordoned, no manager could start after the reboot to uncordon it.
-	if facts.Disruption.IsManagersOnlyHost() {
-		if err := uncordon(ctx, a.scope, a.store.machine); err != nil {
-			return err
-		}
+	if err := a.letManagerReturn(ctx); err != nil {
+		return err
 	}
 
 	return a.scope.Talos.Reboot(ctx, a.store.machine.Name, options, once)
+}
+
+// letManagerReturn uncordons the only node that can run the manager. Otherwise, no manager could start to uncordon it.
+func (a *actor) letManagerReturn(ctx context.Context) error {
+	if !a.observed.facts.Disruption.IsManagersOnlyHost() {
+		return nil
+	}
+
+	return uncordon(ctx, a.scope, a.store.machine)
 }
 
 // forwardLeadership moves etcd leadership off the node if it leads, to spare etcd an election. A failure is only

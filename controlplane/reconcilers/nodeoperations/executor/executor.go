@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
@@ -63,7 +64,8 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		}
 	}
 
-	if s.Connection == nil || s.Paused() { // Connection is nil until the scheduler has run
+	// Connection is nil until the scheduler has run.
+	if s.Connection == nil || s.Paused() || power.Suspends(s.TCP) {
 		return ctrl.Result{RequeueAfter: s.PollInterval}, nil
 	}
 
@@ -208,7 +210,7 @@ func nextPoll(manager *scope.Manager, facts *steps.Operation, nodeReady bool) ti
 	switch {
 	case facts.State.Running():
 		return max(min(facts.Now.Sub(record.Since)/8, longest), shortestInterval)
-	case !nodeReady, facts.State.History.Sync.Pending(), facts.State.History.DeferredCleanup != nil:
+	case !nodeReady, facts.State.History.Sync.Pending(), facts.State.History.DeferredCleanup != nil, facts.State.History.Rebuilds.Pending():
 		return min(manager.PollInterval, manager.HealthInterval)
 	default:
 		return manager.HealthInterval

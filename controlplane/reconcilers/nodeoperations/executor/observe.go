@@ -83,9 +83,11 @@ func (o *observer) decide(ctx context.Context, seen *observation) (steps.Decisio
 		return decision, nil
 	}
 
-	// Read Longhorn live. A live read of the workers lists all Nodes, which is costly, so only a reboot gets it.
+	// Read Longhorn live. A live read of the workers lists all Nodes, which is costly, so only a node that goes down gets it.
 	seen.safety.Live = sets.New(safety.FactStorage)
-	if _, reboots := decision.Action.(steps.Reboot); reboots {
+
+	switch any(decision.Action).(type) {
+	case steps.Reboot, steps.PowerOff, steps.HandOver:
 		seen.safety.Live.Insert(safety.FactWorkers)
 	}
 
@@ -174,7 +176,7 @@ func (o *observer) newObservation(ctx context.Context) *observation {
 		Verdict:         verdict,
 		Orders:          verdict.Orders[machine.Name],
 		RunningInputs:   machine.Annotations[bootstrapv1.RunningInputsAnnotation],
-		Disruption:      safety.Disruption{ControlPlane: util.IsControlPlaneMachine(machine)},
+		Disruption:      safety.Disruption{Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine)},
 	}}
 	seen.lastKnownNode = nextLastKnownNode(ctx, o.scope, machine)
 

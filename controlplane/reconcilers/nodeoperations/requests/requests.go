@@ -4,6 +4,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -111,7 +112,11 @@ func read(ctx context.Context, reader client.Reader, key client.ObjectKey) (p pe
 	return p, err
 }
 
-func (p *pending) due() bool { return p.Changed || p.Reboot != "" }
+func (p *pending) due() bool { return p.Changed || p.specLacksRequest() }
+
+func (p *pending) specLacksRequest() bool {
+	return p.Reboot != "" || p.Maintenance != controlplanev1.NodeMaintenance{}
+}
 
 // execute stores the decision. The write to the Machine marks a request as delivered, so the others can be repeated.
 func (p *pending) execute(ctx context.Context, s *scope.Scope) error {
@@ -127,12 +132,13 @@ func (p *pending) execute(ctx context.Context, s *scope.Scope) error {
 		}
 	}
 
-	if p.Reboot == "" {
+	if !p.specLacksRequest() {
 		return nil
 	}
 
 	changed := p.node.DeepCopy()
-	changed.Spec.Reboot = p.Reboot
+	changed.Spec.Reboot = cmp.Or(p.Reboot, changed.Spec.Reboot)
+	changed.Spec.Maintenance = cmp.Or(p.Maintenance, changed.Spec.Maintenance)
 
 	return client.IgnoreNotFound(s.Client.Patch(ctx, changed, objects.IfUnchanged(p.node)))
 }

@@ -3,6 +3,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -22,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
@@ -66,9 +68,13 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 	plan.Warnings = slices.Concat(plan.Warnings, v.unblocked.Warnings, s.unprotectedData(ctx))
 	plan.Settings = s.SettingsRevision
 
-	if v.heldDeletion.Blocks() {
-		plan.Reason = v.heldDeletion.Reason
-		plan.Message = v.heldDeletion.Message
+	if warning := power.RecordOf(s.TCP).Warning(s.TCP.Spec.Shutdown, v.Now); warning != "" {
+		plan.Warnings = append(plan.Warnings, warning)
+	}
+
+	if blocker := cmp.Or(v.refusedShutdown, v.heldDeletion); blocker.Blocks() {
+		plan.Reason = blocker.Reason
+		plan.Message = blocker.Message
 	}
 
 	if plan.Reason != controlplanev1.NodeOperationsDisabledReason && !s.TCP.NodeOperationsEnabled() {

@@ -29,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
@@ -164,21 +165,39 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 		return poll, errors.Join(dropAfterRebootHooks(ctx, s.Client, v.allMachines), nodeWriter{s.Scope}.reportUnrefreshed(ctx))
 	}
 
+	if err := s.watchRunningCluster(ctx, v); err != nil {
+		return ctrl.Result{RequeueAfter: s.watcher.watchInterval()}, err
+	}
+
+	if next, err := s.shutDown(ctx, v); err != nil || !next.IsZero() {
+		return next, err
+	}
+
+	return s.grantAndPublish(ctx, v)
+}
+
+// watchRunningCluster takes a snapshot that is due, evaluates the rollouts, and wakes the executors that have new inputs.
+// A cluster that is shut down gets none of that, so that no change is blamed for its outage.
+func (s *pass) watchRunningCluster(ctx context.Context, v *clusterView) (err error) {
+	if power.Suspends(s.TCP) {
+		return nil
+	}
+
 	s.snapshots.TakeIfDue(ctx)
 
 	if v.problem == nil && !v.stale {
 		err = s.watcher.watch(ctx, v)
 	}
 
-	poll.RequeueAfter = s.watcher.watchInterval()
-
 	for _, machine := range v.wake {
 		s.WakeExecutor(machine, 0)
 	}
 
-	if err != nil {
-		return poll, err
-	}
+	return err
+}
+
+func (s *pass) grantAndPublish(ctx context.Context, v *clusterView) (_ ctrl.Result, err error) {
+	poll := ctrl.Result{RequeueAfter: s.watcher.watchInterval()}
 
 	admissions, admitErr := s.admit(ctx, v)
 	noteDelays(s.Memory, admissions)

@@ -88,7 +88,7 @@ func (c *Cluster) preview(ctx context.Context, machines []clusterv1.Machine) err
 }
 
 // request sets a field in the spec of a Machine's TalosNode, or removes it if value is nil.
-func (c *Cluster) request(ctx context.Context, m *clusterv1.Machine, field string, value *string) error {
+func (c *Cluster) request(ctx context.Context, m *clusterv1.Machine, field string, value any) error {
 	node, err := c.nodeOf(ctx, m)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (c *Cluster) request(ctx context.Context, m *clusterv1.Machine, field strin
 		return rejectf("spec.%s of TalosNode %s comes from a manifest that %s applies: change it there", field, node.Name, manager)
 	}
 
-	patch := map[string]any{"metadata": map[string]any{"uid": node.UID}, "spec": map[string]*string{field: value}}
+	patch := map[string]any{"metadata": map[string]any{"uid": node.UID}, "spec": map[string]any{field: value}}
 
 	if err := mergePatch(ctx, c.Client, node, patch); err != nil {
 		return fmt.Errorf("set spec.%s of TalosNode %s: %w", field, node.Name, err)

@@ -51,7 +51,7 @@ func (f *follower) explain(ctx context.Context, lines progress) string {
 func (s snapshot) stoppedMachine() (*clusterv1.Machine, nodeops.State) {
 	for i := range s.machines {
 		// The plan reports an unreadable state.
-		if state, _ := nodeops.StateOf(&s.machines[i]); state.Failed() || state.Record.Stuck {
+		if state, _ := nodeops.StateOf(&s.machines[i]); state.Failed() || (state.Record.Stuck && !state.OutOfService()) {
 			return &s.machines[i], state
 		}
 	}
@@ -70,7 +70,7 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 
 	if state.Failure.NewImages {
 		lines = append(lines, "Choose a later patch release of Kubernetes. Do not go back, because some components may already run the new one")
-	} else if state.Failure.Kind != nodeops.KindReboot {
+	} else if !state.Failure.Kind.OnRequest() {
 		lines = append(lines, "Correct or revert the edit. If you delete an object, add --prune")
 	}
 

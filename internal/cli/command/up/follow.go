@@ -210,7 +210,7 @@ func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool
 		return false, nil
 	case f.complete:
 		f.advised = ""
-		f.print(f.run.Folder.Cluster.Name, "All nodes are up to date")
+		f.print(f.run.Folder.Cluster.Name, s.closingLine())
 
 		return true, nil
 	case isBlocked && f.forever:

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -26,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -115,7 +117,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	p.addPools(afterSide, staying)
 	p.addKubernetesUpgrades(staying)
 	p.addRebootRequests(c, now)
-	p.addRotationRequest(c, now)
+	p.addRequests(c, now)
 	p.addPending(pending, now)
 	p.addOutage(now)
 
@@ -281,9 +283,9 @@ func (p *preview) addRebootRequests(c *changes, now snapshot) {
 	}
 }
 
-// addRotationRequest adds a CA rotation for each field of spec.rotate that has a new value. Any different value is a
+// addRequests adds a CA rotation or a shutdown for each of their fields that has a new value. Any different value is a
 // request, even one that returns with an older commit.
-func (p *preview) addRotationRequest(c *changes, now snapshot) {
+func (p *preview) addRequests(c *changes, now snapshot) {
 	for ref, accepted := range c.accepted {
 		stored := c.stored[ref]
 		if ref.Kind != kindControlPlane || stored == nil || now.cluster == nil {
@@ -300,6 +302,10 @@ func (p *preview) addRotationRequest(c *changes, now snapshot) {
 			if request := ca.RequestedBy(&after); request != "" && request != ca.RequestedBy(&before) {
 				p.disruptions.Add(consent.RotationOf(ca), now.cluster.Name)
 			}
+		}
+
+		if shutdown := after.Spec.Shutdown; !shutdown.Time.Equal(&before.Spec.Shutdown.Time) && power.RecordOf(&before).Awaits(shutdown, time.Now()) {
+			p.disruptions.Add(consent.ShutsDown, now.cluster.Name)
 		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -84,6 +85,8 @@ func (l line) sameState(other line) bool {
 	return l == other
 }
 
+func byName(a, b line) int { return cmp.Compare(a.name, b.name) }
+
 func (l line) text() string {
 	return prose.JoinNonEmpty(": ", l.step, l.detail)
 }
@@ -122,6 +125,10 @@ func (p progress) String() string {
 // assessProgress returns a line for each node, then for retained hosts and unfinished pools. The snapshot must have a
 // Cluster. The lines name each Machine by its host.
 func assessProgress(s snapshot) progress {
+	if power.RecordOf(&s.controlPlane).Active() && !s.deleting() {
+		return s.powerProgress()
+	}
+
 	var lines progress
 
 	add := func(name string, l line) {
@@ -139,7 +146,7 @@ func assessProgress(s snapshot) progress {
 		}
 	}
 
-	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(lines, byName)
 	nodes := len(lines)
 
 	for i := range s.hosts {
@@ -177,6 +184,8 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	switch {
 	case !m.DeletionTimestamp.IsZero():
 		return s.deletionStatus(m, host)
+	case row.Step == nodeops.StepOutOfService:
+		return s.maintenanceStatus(row)
 	case row.Reason == controlplanev1.OperationStuckReason:
 		stuck := lineFor("Stuck at step "+string(row.Step), row.Reason, row.Message+". To end the operation, run "+prose.Command("abort", m.Name), m)
 		stuck.factual = true
@@ -413,6 +422,8 @@ func (s snapshot) controlPlaneStatus() line {
 		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
 	case s.plan.Reason == controlplanev1.CARotationInProgressReason:
 		return line{detail: s.plan.Message, factual: true, activity: waiting}
+	case tcpPlan.Reason == controlplanev1.InMaintenanceReason:
+		return line{}
 	case s.onlyPlanExplainsWait():
 		return line{detail: s.plan.Message, activity: waiting}
 	case !upToDate || !replicasReady:

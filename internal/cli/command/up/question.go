@@ -122,6 +122,10 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 		}
 	}
 
+	for _, host := range disruptions.Subjects(consent.TakesOut) {
+		lines += "\nTo cancel the maintenance of " + host + ", run " + prose.Command("maintenance", "end", host)
+	}
+
 	commands := map[secrets.CA]string{secrets.TalosCA: "rotate-ca", secrets.KubernetesCA: "rotate-ca --kubernetes"}
 
 	for _, ca := range secrets.RotatableCAs() {

@@ -14,11 +14,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/lists"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 )
 
 // lostQuorum returns how to restore etcd if it has lost its quorum, or "". The hosts can show that before the plan does.
 func (s snapshot) lostQuorum() string {
 	tcp := &s.controlPlane
+	if power.Suspends(tcp) {
+		return ""
+	}
+
 	if tcp.Status.Plan.Reason == controlplanev1.PlanEtcdQuorumLostReason && tcp.Status.ObservedGeneration == tcp.Generation {
 		return tcp.Status.Plan.Message
 	}

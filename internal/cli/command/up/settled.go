@@ -88,8 +88,9 @@ func (r *run) finishIdle(ctx context.Context, c *changes, now snapshot) error {
 // atRest reports whether the last plan had nothing left to do, and no scheduled work has come due.
 func (s snapshot) atRest(now time.Time) bool {
 	snapshotDue := schedule.SnapshotRecordOf(&s.controlPlane).Due(s.controlPlane.Spec.NodeOperations.EtcdSnapshot.Schedule, now)
+	due := snapshotDue || s.rolloutDue(now) || s.changesPower(now)
 
-	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !snapshotDue && !s.rolloutDue(now)
+	return len(assessProgress(s).pending()) == 0 && len(s.lease) == 0 && s.controlPlane.NodeOperationsEnabled() && !due
 }
 
 // hasWarningToCheck reports whether the Machine has a warning that a manager must check again or clear.

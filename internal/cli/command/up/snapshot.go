@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/delivery"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
@@ -38,6 +39,9 @@ type snapshot struct {
 
 	plan  schedule.Plan
 	lease map[string]disruption.Entry
+
+	// beganOff is true if the cluster has been off since before this run.
+	beganOff bool
 }
 
 // observe reads the Cluster and its objects. If the Cluster does not exist, the snapshot is empty.
@@ -77,6 +81,9 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 	s.hosts = hosts.Items
 	s.plan = plan
 	s.lease = lease.Entries
+
+	record := power.RecordOf(&s.controlPlane)
+	s.beganOff = record.Step == power.StepOff && record.Since.Before(r.began)
 
 	return s, nil
 }

@@ -27,10 +27,12 @@ const (
 	Resets   Kind = "ERASES, to reset"
 	Formats  Kind = "Creates or changes volumes, which may FORMAT the disks that they select, on"
 	Reboots  Kind = "Reboots"
+	TakesOut Kind = "Takes out of service, for a maintenance,"
 	Rotates  Kind = "Rotates the Talos CA, after which earlier backups and talosconfigs cannot authenticate to the nodes of Cluster"
 	Revokes  Kind = "Rotates the Kubernetes CA, which restarts the kubelets, the API servers and the pods in kube-system, " +
 		"cuts all other pods off the Kubernetes API until YOU restart them, makes holders of leases such as kube-vip or Patroni " +
 		"give up their address or role meanwhile, and invalidates all kubeconfigs of Cluster"
+	ShutsDown  Kind = "Stops the workloads and switches off all nodes of Cluster"
 	Shrinks    Kind = "Asks again with the names of the Machines that it deletes from"
 	Interrupts Kind = "Takes the Kubernetes API down during the reboot of the only control-plane node,"
 	Unclear    Kind = "Has an effect that cannot be predicted on"
@@ -82,7 +84,7 @@ func (s Set) String() string {
 		}
 	}
 
-	for _, kind := range []Kind{Formats, Shrinks, Reboots, Interrupts, Rotates, Revokes, Unclear, Undoes, Drifted} {
+	for _, kind := range []Kind{Formats, Shrinks, Reboots, TakesOut, Interrupts, ShutsDown, Rotates, Revokes, Unclear, Undoes, Drifted} {
 		if subjects := s.Subjects(kind); len(subjects) > 0 {
 			fmt.Fprintf(&text, "  %s %s\n", kind, strings.Join(subjects, ", "))
 		}
@@ -186,7 +188,7 @@ func (s Set) AddReset(host *infrastructurev1.TalosHost, record hosts.Record) {
 // pastDisruption are the steps from which an operation neither reboots its node nor applies its config.
 var pastDisruption = []nodeops.Step{
 	nodeops.StepVerify, nodeops.StepUndo, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepAfterHook, nodeops.StepHeal,
-	nodeops.StepCanaryAfter, nodeops.StepWorkloads,
+	nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepOutOfService,
 }
 
 // AddOperation adds what the running operation of a Machine has yet to do.
@@ -196,7 +198,9 @@ func (s Set) AddOperation(m *clusterv1.Machine) {
 		return
 	}
 
-	if state.Record.Work.Reboots() {
+	if state.Record.Work.Kind == nodeops.KindMaintenance {
+		s.Add(TakesOut, HostOf(m))
+	} else if state.Record.Work.Reboots() {
 		s.Add(Reboots, HostOf(m))
 	}
 

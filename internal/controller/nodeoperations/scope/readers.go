@@ -53,9 +53,9 @@ func (r *Safety) readStorage(ctx context.Context, s *Scope, reading *safety.Read
 	policy, _ := r.policy(s, r.Machine) // DisruptionOf reports the error
 
 	if r.Live.Has(safety.FactStorage) {
-		r.Longhorn = s.storage().Fresh(ctx, policy.Namespace)
+		r.Longhorn = s.Storage().Fresh(ctx, policy.Namespace)
 	} else {
-		r.Longhorn = s.storage().Cached(ctx, policy.Namespace)
+		r.Longhorn = s.Storage().Cached(ctx, policy.Namespace)
 	}
 
 	reading.Time = s.Clock.Now().Add(-r.Longhorn.Age())
@@ -69,7 +69,7 @@ func (r *Safety) readStorage(ctx context.Context, s *Scope, reading *safety.Read
 	}
 
 	r.Storage = checks.Enforced(s.TCP).Open(checks.Inputs{
-		Longhorn: r.Longhorn, Source: s.storage().Source(ctx), Now: s.Clock.Now(),
+		Longhorn: r.Longhorn, Source: s.Storage().Source(ctx), Now: s.Clock.Now(),
 		RollCall: func(nodes []string) []string { return s.Talos.Silent(ctx, nodes) },
 	})
 
@@ -97,7 +97,7 @@ func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) e
 		return err
 	}
 
-	nodes, err = s.storage().Source(ctx).Nodes()
+	nodes, err = s.Storage().Source(ctx).Nodes()
 	r.Manager.Node = pod.Spec.NodeName
 	r.Manager.Pinned = !workload.CanMove(pod, nodes)
 
@@ -116,7 +116,7 @@ func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Read
 	var nodes []corev1.Node
 	if reading.Cached = !r.Live.Has(safety.FactWorkers); reading.Cached {
 		nodes, err = s.WorkloadNodes(ctx)
-	} else if nodes, err = s.storage().Source(ctx).Nodes(); err != nil {
+	} else if nodes, err = s.Storage().Source(ctx).Nodes(); err != nil {
 		return err
 	}
 

@@ -120,7 +120,8 @@ func (s *Scope) workloadResponds(ctx context.Context) bool {
 	return err == nil || apierrors.IsForbidden(err)
 }
 
-func (s *Scope) storage() workload.Storage {
+// Storage reads the storage systems of the workload cluster.
+func (s *Scope) Storage() workload.Storage {
 	return workload.Storage{Management: s.Client, Clients: s.ClusterCache, Cluster: s.Key}
 }
 

@@ -89,6 +89,19 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.WaitingForSnapshotReason, "taking an etcd snapshot")
 }
 
+// Since takes a snapshot unless one has been begun since a time, or the cluster takes none. It returns what it waits for.
+func (s *Taker) Since(ctx context.Context, earliest time.Time) (waitsFor string) {
+	record := schedule.SnapshotRecordOf(s.TCP)
+
+	if mode := s.spec().Mode; mode == "" || mode == controlplanev1.SnapshotOff || !record.LastSuccessTime.Time.Before(earliest) {
+		return ""
+	}
+
+	s.start(ctx, "")
+
+	return prose.WithCause("waiting for the etcd snapshot", record.Failure)
+}
+
 // TakeIfDue updates the snapshot metrics, and starts a snapshot if the schedule or a waiting rollout needs one.
 func (s *Taker) TakeIfDue(ctx context.Context) {
 	record := schedule.SnapshotRecordOf(s.TCP)

@@ -22,6 +22,10 @@ type Subject struct {
 	// RebootGoal identifies the last requested reboot. It is empty if there is none.
 	RebootGoal nodeops.Goal
 
+	// Maintenance is the last requested one. StaysOn is why the machine cannot be switched off for it, if so.
+	Maintenance nodeops.Maintenance
+	StaysOn     nodeops.Blocker
+
 	// FromFiles is true if Node is what earlier manifests specify, so that its boot loader is unknown.
 	FromFiles bool
 
@@ -145,6 +149,7 @@ func Assess(subject Subject) nodeops.Assessment {
 	a.placeVolumes()
 	a.warnOfUnsafeVolumes()
 	a.Problem = cmp.Or(a.endangeredVolumes(), a.volumeThatStopsKubelet(reboot), lost, a.Problem, a.unreadyVolumes())
+	a.preferMaintenance()
 
 	if a.Work.Kind != nodeops.KindConfig {
 		a.Config = nil
@@ -177,6 +182,24 @@ func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	}
 
 	return work
+}
+
+// preferMaintenance lets a requested maintenance go before other work. Only a take-back goes first, and an installed
+// upgrade, which the node's next boot would start unchecked.
+func (a *assessor) preferMaintenance() {
+	a.Goals[nodeops.KindMaintenance] = a.Maintenance.Goal
+
+	startsInstalled := a.Work.Kind == nodeops.KindUpgrade && a.History.InstalledUpgrade.AwaitsReboot(a.Node.BootID)
+
+	switch {
+	case !a.Maintenance.Wanted(), a.Work.TakesBack(), startsInstalled:
+	case a.Maintenance.PowersOff() && a.StaysOn.Blocks():
+		a.Work = nodeops.Work{}
+		a.Problem = a.StaysOn
+		a.Problem.Message += ". Start the maintenance without powering off"
+	default:
+		a.Work = a.Maintenance.Work()
+	}
 }
 
 // mustTakeBack reports whether the node must return to its last good config: its change has failed, the user has not

@@ -20,7 +20,7 @@ func (a *assessor) volumeThatStopsKubelet(reboot nodeops.Work) nodeops.Blocker {
 		release, _ = version.ParseTalos(a.Target.Version) // the upgrade has checked it
 	}
 
-	if !a.Work.Reboots() || a.Work.Kind == nodeops.KindReboot || a.Work.GoesBack() || !release.Has(version.KubeletAwaitsTPM) {
+	if !a.Work.Reboots() || a.Work.Kind.OnRequest() || a.Work.GoesBack() || !release.Has(version.KubeletAwaitsTPM) {
 		return nodeops.Blocker{}
 	}
 

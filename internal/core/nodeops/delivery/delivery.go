@@ -31,6 +31,9 @@ type Decision struct {
 
 	// Reboot is to become spec.reboot if it is set. That field lacks a pending reboot, which nobody could then cancel.
 	Reboot string
+
+	// Maintenance is likewise to become spec.maintenance, unless it is the zero value.
+	Maintenance controlplanev1.NodeMaintenance
 }
 
 // NewNode returns the TalosNode of a Machine, without requests. The Cluster owns it too, so that it outlives the Machine
@@ -76,6 +79,7 @@ func Decide(machine *clusterv1.Machine, node *controlplanev1.TalosNode) (Decisio
 		d.Retry = retry(&state, &node.Spec, machine)
 		reboot(&state, &node.Spec)
 		abort(&state, &node.Spec)
+		d.Maintenance = maintenance(&state, &node.Spec)
 
 		if state.RebootRequested() && node.Spec.Reboot == "" {
 			d.Reboot = string(state.Requests.RebootGoal)
@@ -132,6 +136,26 @@ func reboot(s *nodeops.State, spec *controlplanev1.TalosNodeSpec) {
 	}
 
 	r.RebootRemoved = removed
+}
+
+// maintenance starts, changes or ends a maintenance. It returns the one that a new TalosNode lacks, or the zero value.
+func maintenance(s *nodeops.State, spec *controlplanev1.TalosNodeSpec) (missing controlplanev1.NodeMaintenance) {
+	stored := &s.Requests.Maintenance
+	given := nodeops.Maintenance{Spec: spec.Maintenance, By: spec.RequestedBy.Maintenance}
+
+	switch {
+	case !given.Wanted() && given.By == "": // A removal names its user.
+		return stored.Spec
+	case !given.Wanted() && stored.Wanted() && s.Failure.Kind == nodeops.KindMaintenance:
+		s.Failure = nodeops.Failure{}
+	case given.Wanted() && (!stored.Wanted() || given.PowersOff() != stored.PowersOff()):
+		stored.Goal = nodeops.Goal(nodeops.Digest(string(nodeops.KindMaintenance), string(stored.Goal), s.History.LastOperation))
+		stored.By = given.By
+	}
+
+	stored.Spec = given.Spec
+
+	return missing
 }
 
 func abort(s *nodeops.State, spec *controlplanev1.TalosNodeSpec) {
@@ -220,6 +244,10 @@ func Requesters(before, after *controlplanev1.TalosNodeSpec, user string) contro
 
 	if after.Retry != before.Retry {
 		by.Retry = user
+	}
+
+	if after.Maintenance != before.Maintenance {
+		by.Maintenance = user
 	}
 
 	return by

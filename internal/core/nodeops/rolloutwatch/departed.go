@@ -112,15 +112,15 @@ var stepsWithChange = []nodeops.Step{
 }
 
 // failureOf returns the failure of an upgrade or a config change on a Machine, or the zero value. An operation that is
-// stuck after the change counts too, and sets stuck. A requested reboot never counts: it concerns no other node.
+// stuck after the change counts too, and sets stuck. A request never counts: it concerns no other node.
 func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	record := &m.State.Record
 	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed() // a spot instance can vanish by itself
 
 	switch {
-	case m.State.Failed() && m.State.Failure.Kind != nodeops.KindReboot:
+	case m.State.Failed() && !m.State.Failure.Kind.OnRequest():
 		return m.State.Failure, false
-	case record.Stuck && !mayBeReclaimed && record.Work.Kind != nodeops.KindReboot && slices.Contains(stepsWithChange, record.Step):
+	case record.Stuck && !mayBeReclaimed && !record.Work.Kind.OnRequest() && slices.Contains(stepsWithChange, record.Step):
 		return m.State.WithFailure("failed to %s: the operation was stuck at step %s", record.Work.Summary, record.Step).Failure, true
 	default:
 		return nodeops.Failure{}, false

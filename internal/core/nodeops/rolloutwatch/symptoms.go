@@ -96,7 +96,7 @@ func (w *watcher) observe(before Symptoms) {
 
 	for i := range w.Machines {
 		m := &w.Machines[i]
-		if m.Deleting || m.Unjoined || m.Busy() || workersCutOff {
+		if m.Deleting || m.Unjoined || m.Busy() || m.State.OutOfService() || workersCutOff {
 			continue
 		}
 

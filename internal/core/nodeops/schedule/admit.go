@@ -13,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Input is everything that Admit decides from.
@@ -120,7 +121,22 @@ func (s *scheduler) firstBlocker(m queued) nodeops.Blocker {
 		request.Safety = func() nodeops.Blocker { return s.Checks.Safety(m.Machine, s.disrupted) }
 	}
 
-	return s.running.Admit(&request).Blocker
+	return s.namingMaintenance(m, s.running.Admit(&request))
+}
+
+// namingMaintenance adds the maintenance that a Machine may be waiting for to the blocker, because that can last for hours.
+func (s *scheduler) namingMaintenance(m queued, decision admission.Decision) nodeops.Blocker {
+	blocker := decision.Blocker
+	queuedBehindOthers := blocker.Reason == controlplanev1.OperationQueuedReason && decision.Awaits == "" && !m.Work().Light()
+
+	switch {
+	case slices.Contains(s.inMaintenance, decision.Awaits):
+		return nodeops.Queued("control-plane Machine %s is in maintenance, and only one control-plane node is disrupted at a time", decision.Awaits)
+	case queuedBehindOthers && len(s.inMaintenance) > 0:
+		blocker.Message += "; in maintenance: " + prose.Names(s.inMaintenance)
+	}
+
+	return blocker
 }
 
 // Tiers order the Machines. Each pool of order.pools has its own tier from tierPools on.
@@ -186,6 +202,9 @@ type scheduler struct {
 
 	// gateSuspect names a Machine that is to undo a change which may have closed the gates.
 	gateSuspect string
+
+	// inMaintenance names the Machines that have a lease entry for a maintenance.
+	inMaintenance []string
 
 	// cleaningUp names a Machine whose cleanup has not ended.
 	cleaningUp string
@@ -333,6 +352,10 @@ func (s *scheduler) recordLease(m queued) {
 		s.disrupted = append(s.disrupted, m.NodeName)
 	}
 
+	if work.Kind == nodeops.KindMaintenance && !m.Deleting {
+		s.inMaintenance = append(s.inMaintenance, m.Name)
+	}
+
 	if !m.Deleting && !m.State.Record.Stuck { // other nodes with the same change may wait for this one
 		s.ahead[m.Proof(work.Signature)] = m.Name
 
@@ -407,7 +430,7 @@ func (s *scheduler) indexOrder(m queued) {
 
 // indexBlockers records how a Machine blocks others: with a failure, a postponed reboot or a closed gate.
 func (s *scheduler) indexBlockers(m queued) {
-	if m.State.Record.Stuck {
+	if m.State.Record.Stuck && !m.State.OutOfService() {
 		s.stop(m, m.State.Record.Work.Kind)
 	}
 

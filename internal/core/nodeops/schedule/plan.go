@@ -255,6 +255,8 @@ func rowOf(admission Admission) Row {
 	switch {
 	case len(m.State.Unreadable) > 0:
 		row.Blocker = m.Settings.Prohibition
+	case m.State.OutOfService():
+		row.Blocker = maintenanceBlocker(m)
 	case record.Stuck:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
 	case m.State.Failed() && record.Step == nodeops.StepRetest:
@@ -269,7 +271,7 @@ func rowOf(admission Admission) Row {
 		row.fail(m, "")
 	default:
 		upToDate := nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy}
-		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), upToDate)
+		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, problemOf(m), pendingSync(m), pausedRebuilds(m), upToDate)
 	}
 
 	return row
@@ -331,6 +333,10 @@ func (r Row) Wait(zone *time.Location) string {
 	}
 
 	deadline := "step " + string(r.Step) + " times out at " + r.Until.In(zone).Format("15:04:05 MST")
+	if r.Step == nodeops.StepOutOfService {
+		deadline = "planned until " + r.Until.In(zone).Format("2006-01-02 15:04 MST")
+	}
+
 	if message == "" {
 		return deadline
 	}
@@ -348,6 +354,8 @@ func (r Row) Sentence() string {
 		sentence = "Waiting to delete Machine " + r.Machine
 	case r.Operation == operationDelete:
 		sentence += " is being deleted"
+	case r.Step == nodeops.StepOutOfService:
+		sentence += " is in maintenance"
 	case r.Step != "":
 		sentence = fmt.Sprintf("Machine %s: %s, step %s", r.Machine, r.Description, r.Step)
 	case r.Reason == controlplanev1.PlanOperationRunningReason:

@@ -86,8 +86,12 @@ func (s *scheduler) request(m queued) admission.Request {
 		return request
 	}
 
-	request.Window = s.window(m)
-	request.Order = s.firstOf(order, m)
+	// A person waits for a maintenance, and it is part of no rollout.
+	if m.Work().Kind != nodeops.KindMaintenance {
+		request.Window = s.window(m)
+		request.Order = s.firstOf(order, m)
+	}
+
 	request.Capacity = s.firstOf(capacity, m)
 	request.Gates = s.gates(m)
 	request.Snapshot = blockIf(m.NeedsSnapshot(), s.Checks.Snapshot)
@@ -365,6 +369,8 @@ func (s *scheduler) runsCanary(m queued) bool {
 
 func whyDown(m *nodeops.Machine) string {
 	switch {
+	case m.State.Record.Work.Kind == nodeops.KindMaintenance:
+		return "in maintenance"
 	case m.Joining:
 		return "still joining"
 	case m.Deleting:

@@ -7,12 +7,13 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/admission"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // awaitsDrain reports whether a Machine is still to be drained in a rollout that is not stopped.
 func (s *scheduler) awaitsDrain(m queued) bool {
 	switch work := m.Work(); {
-	case m.Deleting, !work.Reboots(), work.Urgent(), s.notStopped(m).Blocks():
+	case m.Deleting, !work.Reboots(), work.Urgent(), work.Kind == nodeops.KindMaintenance, s.notStopped(m).Blocks():
 		return false
 	case m.State.Running():
 		return m.State.Record.Step.BeforeDrain()

@@ -18,6 +18,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
@@ -80,6 +81,8 @@ func (r NodeReport) desiredKubernetes() string {
 
 func effectOf(work *nodeops.Work) string {
 	switch {
+	case work.Kind == nodeops.KindMaintenance:
+		return string(work.Kind)
 	case work.Reboots():
 		return "Reboot"
 	case work.Light():
@@ -171,6 +174,9 @@ func (r NodeReport) healthy() metav1.Condition {
 	condition := metav1.Condition{Type: controlplanev1.TalosNodeHealthyCondition, Status: metav1.ConditionTrue, Reason: controlplanev1.MachineHealthyReason}
 
 	switch m := r.Machine; {
+	case m.Unhealthy != "" && m.State.OutOfService(), power.IsReason(r.Row.Reason):
+		condition.Status = metav1.ConditionUnknown
+		condition.Reason = r.Row.Reason
 	case m.Unhealthy != "" && !m.Deleting:
 		condition.Status = metav1.ConditionFalse
 		condition.Reason = controlplanev1.MachineNotHealthyReason

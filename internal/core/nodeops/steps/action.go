@@ -61,6 +61,12 @@ type (
 
 	// StopCanary deletes the Jobs of the canary's current run.
 	StopCanary struct{}
+
+	// HandOver moves etcd leadership and the virtual IPs to another node.
+	HandOver struct{}
+
+	// PauseRebuilds tells storage systems how long to wait for the node before they rebuild its data. Zero undoes that.
+	PauseRebuilds struct{ Wait time.Duration }
 )
 
 // These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write
@@ -71,6 +77,9 @@ type (
 
 	// Reboot stages the config, if any, and reboots the node. For ImpactLegacyUpgrade it calls Talos' Upgrade, which also installs.
 	Reboot struct{}
+
+	// PowerOff does what HandOver does, and shuts the node down.
+	PowerOff struct{}
 
 	// RebootAgain only reboots the node.
 	RebootAgain struct{}
@@ -109,3 +118,6 @@ func (Try) isAction()            {}
 func (Rollback) isAction()       {}
 func (RebootAgain) isAction()    {}
 func (RestartKubelet) isAction() {}
+func (HandOver) isAction()       {}
+func (PauseRebuilds) isAction()  {}
+func (PowerOff) isAction()       {}

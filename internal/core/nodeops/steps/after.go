@@ -70,6 +70,8 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 		if o.State.Record.Step != nodeops.StepSync {
 			return o.State // afterFailedSync has scheduled the next attempt
 		}
+	case actionIs[PauseRebuilds](d.Action):
+		return afterFailedPause(o, d.State, result.Error)
 	case actionIs[DropFallback](d.Action):
 		o.State.Record.FallbackKept = keptFallback(o, result)
 	case actionIs[Pull](d.Action):
@@ -104,7 +106,7 @@ func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 }
 
 // afterSuccess returns the state after an action has succeeded. For most actions, that is d.State, which Next proposed.
-// Reboot, RebootAgain, Rollback and Try stored their state before the call, so o.State already has it.
+// Reboot, RebootAgain, PowerOff, Rollback and Try stored their state before the call, so o.State already has it.
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
@@ -131,9 +133,11 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 		o.State.History.ReplacedImage = nodeops.ReplacedImage{} // Talos has swapped the default, whether or not its reboot ends.
 
 		return o.State
-	case Reboot, RebootAgain, Try:
+	case Reboot, RebootAgain, PowerOff, Try:
 		return o.State
-	case EvictReplicas, Drain, MoveVIP, RestartKubelet, DropFallback, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
+	case PauseRebuilds:
+		return afterPause(d)
+	case EvictReplicas, Drain, MoveVIP, HandOver, RestartKubelet, DropFallback, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
 	}
 
 	return d.State
@@ -145,7 +149,7 @@ func afterRejection(o *Operation, d Decision, result Result) (state nodeops.Stat
 	// These calls store their step first. If it is not stored, the node rejected an earlier call, such as a pull.
 	work := &d.State.Record.Work
 	storedBeforeCall := o.State.Record.Step == d.State.Record.Step
-	changesNode := actionIs[Reboot](d.Action) || actionIs[Try](d.Action) || actionIs[Revert](d.Action)
+	changesNode := actionIs[Reboot](d.Action) || actionIs[PowerOff](d.Action) || actionIs[Try](d.Action) || actionIs[Revert](d.Action)
 
 	switch {
 	case !result.Rejected: // the call may have had its effect

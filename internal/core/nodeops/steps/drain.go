@@ -13,7 +13,7 @@ import (
 // prepareStep repeats the safety checks, because the pull may have taken long, and records the state that the node must
 // return to after its reboot.
 func prepareStep(o *Operation) Decision {
-	if o.Node.Platform == "container" {
+	if o.Node.Platform == "container" && o.State.Record.Work.Kind != nodeops.KindMaintenance {
 		return storeOnly(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
 	}
 
@@ -36,7 +36,7 @@ func prepareStep(o *Operation) Decision {
 		return storeOnly(s.At(nodeops.StepEvict, o.Now))
 	}
 
-	return storeOnly(s.At(nodeops.StepDrain, o.Now))
+	return storeOnly(withAbsence(o, s).At(nodeops.StepDrain, o.Now))
 }
 
 // evictStep has Longhorn move the node's replicas, and goes on to the drain once they are gone.
@@ -52,7 +52,7 @@ func evictStep(o *Operation) Decision {
 			return o.wait("%s", all.Message())
 		}
 
-		return Decision{o.State.At(nodeops.StepDrain, o.Now), EvictReplicas{}}
+		return Decision{withAbsence(o, o.State).At(nodeops.StepDrain, o.Now), EvictReplicas{}}
 	case verdict.Eviction == storage.EvictionInfeasible:
 		return storeOnly(o.postpone("%s", verdict.Message()))
 	default:
@@ -126,7 +126,19 @@ func stopStorageStep(o *Operation) Decision {
 		return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}
 	}
 
-	return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+	return takeDown(o, s)
+}
+
+// takeDown reboots a drained node, or takes it out of service for a maintenance.
+func takeDown(o *Operation, s nodeops.State) Decision {
+	switch work := &s.Record.Work; {
+	case work.PowersOff:
+		return Decision{s.At(nodeops.StepPowerOff, o.Now), PowerOff{}}
+	case work.Kind == nodeops.KindMaintenance:
+		return Decision{s.At(nodeops.StepOutOfService, o.Now), HandOver{}}
+	default:
+		return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
+	}
 }
 
 // installsBeforeReboot reports whether the installer has yet to run as a step of its own.

@@ -39,6 +39,8 @@ func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.Sta
 		s = s.WithFailure("since the upgrade to Talos %s, %s; %s", work.Target, harm.Problem, remedy)
 	case nodeops.KindReboot:
 		s = s.WithFailure("since the reboot, %s; %s", harm.Problem, remedy)
+	case nodeops.KindMaintenance:
+		s = s.WithFailure("since the maintenance, %s; %s", harm.Problem, remedy)
 	case nodeops.KindConfig:
 		s = investigateOrBlame(o, s, harm)
 	}

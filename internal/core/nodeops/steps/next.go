@@ -31,7 +31,7 @@ func RulesOf(step nodeops.Step) Rules {
 	return Rules{}
 }
 
-// Next decides the next step for one Machine. A pending sync of manifests that is due goes before anything else.
+// Next decides the next step for one Machine. A sync of manifests or a change of the pause of rebuilds that is due goes first.
 //
 //nolint:gocritic // It changes its own copy of o.
 func Next(o Operation) Decision {
@@ -42,6 +42,10 @@ func Next(o Operation) Decision {
 	o.State = withPendingSync(&o)
 	if syncDue(&o) {
 		return attemptSync(&o, o.State)
+	}
+
+	if d, due := updateRebuildPause(&o); due {
+		return d
 	}
 
 	d := decide(&o)
@@ -199,6 +203,8 @@ func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 
 	switch {
+	case record.Work.Kind == nodeops.KindMaintenance && !o.maintenanceWanted():
+		return true
 	case record.Step == nodeops.StepRecheck && o.rebooted(), !record.Work.Reboots() && o.keepsNewConfig():
 		return false // the work has already taken effect, for example through a reboot by the user
 	case o.GrantedID != record.ID, o.Settings.Prohibition.Blocks():

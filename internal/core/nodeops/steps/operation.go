@@ -151,6 +151,8 @@ func (o *Operation) Reads() Reads {
 		return reads &^ ReadsCanary
 	case record.Step == nodeops.StepPull && !record.Canary.NeedsBaseline():
 		return 0
+	case record.Step == nodeops.StepVerify && record.Work.Kind == nodeops.KindMaintenance:
+		return reads&^ReadsOutages | ReadsStorage // another node may still fail
 	case record.Step == nodeops.StepVerify && record.Work.Reboots():
 		return reads &^ ReadsOutages // evicted workloads may not recover until the Node is uncordoned
 	case record.Step == nodeops.StepApply && !checksWorkloads(o):
@@ -228,7 +230,7 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 // Disrupts reports whether the decision's action disrupts the node, so that the safety check behind it must be recent.
 func (o *Operation) Disrupts(decision Decision, evictsPods bool) bool {
 	switch any(decision.Action).(type) {
-	case Install, Reboot, RebootAgain, Rollback, Try, MoveVIP, Revert:
+	case Install, Reboot, RebootAgain, PowerOff, HandOver, Rollback, Try, MoveVIP, Revert:
 		return true
 	case Drain:
 		return evictsPods && o.State.Record.Step == nodeops.StepStopStorage // evicting Longhorn's pods takes replicas offline

@@ -48,7 +48,7 @@ func recheckStep(o *Operation) Decision {
 	case o.whyUnsafe() != "":
 		return awaitSafety(o)
 	default:
-		return Decision{o.State.At(nodeops.StepReboot, o.Now), Reboot{}}
+		return takeDown(o, o.State)
 	}
 }
 
@@ -92,6 +92,8 @@ func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 		s.History.HandledRebootRequest = work.Goal
 	case nodeops.KindConfig:
 		s.History.LastConfigReboot = work.Key
+	case nodeops.KindMaintenance:
+		return s.At(nodeops.StepOutOfService, o.Now)
 	case nodeops.KindUpgrade:
 	}
 

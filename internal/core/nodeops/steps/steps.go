@@ -118,7 +118,7 @@ var All = []Rules{{
 	Reads:      ReadsRules | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
-	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepDrain, nodeops.StepRestore},
+	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepPowerOff, nodeops.StepOutOfService, nodeops.StepRollback, nodeops.StepDrain, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepInstall, run: installStep,
 	Purpose:  "Install the image for the next boot. If the installer fails, the rollout stops.",
@@ -131,12 +131,23 @@ var All = []Rules{{
 	Reads:      ReadsRules | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
-	Next: []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepDrain, nodeops.StepRestore},
+	Next: []nodeops.Step{nodeops.StepReboot, nodeops.StepPowerOff, nodeops.StepOutOfService, nodeops.StepVerify, nodeops.StepDrain, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepReboot, run: rebootStep,
 	Purpose:  "Move etcd leadership, reboot, and wait for a new boot ID.",
 	Deadline: readyTimeout, Overdue: notBooted,
 	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecheck, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
+}, {
+	Step: nodeops.StepPowerOff, run: powerOffStep,
+	Purpose:  "For a [maintenance](how-to/maintenance.md), move etcd leadership and the virtual IP, and wait until the node has shut down.",
+	Deadline: readyTimeout, Overdue: stuck("The shutdown hangs; check the node's console, and cut its power"),
+	Next: []nodeops.Step{nodeops.StepOutOfService, nodeops.StepRecheck, nodeops.StepRestore},
+}, {
+	Step: nodeops.StepOutOfService, run: outOfServiceStep,
+	Purpose:  "Wait until you end the maintenance. Storage systems rebuild the node's data only once that is late, or if another node fails.",
+	Reads:    ReadsStorage,
+	Deadline: maintenanceDuration, Overdue: maintenanceOverdue,
+	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepPowerOff},
 }, {
 	Step: nodeops.StepApply, run: applyStep,
 	Purpose:    "Before a live change, check the safety rules again, and record the node's health and workloads.",

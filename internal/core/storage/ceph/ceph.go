@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package ceph decides whether the Ceph clusters that Rook runs can spare a node. It changes nothing.
+// Package ceph decides whether the Ceph clusters that Rook runs can spare a node. It changes only the flag noout.
 //
 // Rook's Deployments show where the OSDs and monitors are. All else comes from the ceph command in the operator's pod,
 // because the status of a CephCluster is a minute old and has no placement groups. Ceph's overall health is not used:

@@ -67,6 +67,9 @@ func configurable(field string, mode controlplanev1.StorageCheckMode, open func(
 // List is a selection of checks.
 type List []Check
 
+// CephField is the Field of the check of Ceph.
+const CephField = "ceph"
+
 const pooledReboots = "pooledReboots"
 
 // All returns every check, each with its mode from the settings.
@@ -79,7 +82,7 @@ func All(settings controlplanev1.StorageChecks) List {
 	return List{
 		{open: func(in Inputs) storage.System { return in.longhorn() }},
 		configurable("localVolumes", settings.LocalVolumes, func(in Inputs) System { return localvolume.New(in.Source, settings) }),
-		configurable("ceph", settings.Ceph, func(in Inputs) System { return ceph.New(in.Source, in.Now) }),
+		configurable(CephField, settings.Ceph, func(in Inputs) System { return ceph.New(in.Source, in.Now) }),
 		configurable(pooledReboots, pooled, func(in Inputs) System { return localvolume.Pooled{Volumes: localvolume.New(in.Source, settings)} }),
 	}
 }

@@ -51,6 +51,16 @@ func (s *System) HoldsData(node string) bool {
 // Peers is empty, because a local volume has no copy.
 func (*System) Peers(storage.Request) []string { return nil }
 
+// Absence reports that the node's volumes are unavailable. They have no other copy, so nothing is rebuilt.
+func (s *System) Absence(request storage.Request) storage.Absence {
+	claims, _ := s.Stored(request) // The verdicts report an error.
+	if len(claims) == 0 {
+		return storage.Absence{}
+	}
+
+	return storage.Absence{AtRisk: "Local volumes are unavailable: " + prose.Names(claims)}
+}
+
 // Guards is always true.
 func (*System) Guards(storage.Policy) bool { return true }
 

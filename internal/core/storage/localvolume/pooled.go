@@ -49,6 +49,9 @@ func (Pooled) Erase(request storage.Request) storage.Verdict { return storage.Pe
 // Peers is empty, because Ichor cannot see where the replicas are.
 func (Pooled) Peers(storage.Request) []string { return nil }
 
+// Absence is empty: the volumes' own system rebuilds them.
+func (Pooled) Absence(storage.Request) storage.Absence { return storage.Absence{} }
+
 // Guards is false, because the check holds only reboots.
 func (Pooled) Guards(storage.Policy) bool { return false }
 
