@@ -48,6 +48,6 @@ const (
 	// HookNodeNameVariable is the name of the Node.
 	HookNodeNameVariable = "ICHOR_NODE_NAME"
 
-	// HookOperationVariable is the kind of the operation: Upgrade, Config or Reboot.
+	// HookOperationVariable is the kind of the operation: Upgrade, Config, Reboot or Maintenance.
 	HookOperationVariable = "ICHOR_OPERATION"
 )

@@ -49,7 +49,7 @@ func (n *Nodes) Boots(ctx context.Context) map[string]power.Boot {
 	boots := map[string]power.Boot{}
 
 	for i, name := range names {
-		if found[i].ID != "" {
+		if found[i].Responds {
 			boots[name] = found[i]
 		}
 	}
@@ -61,13 +61,13 @@ func (n *Nodes) boot(ctx context.Context, machine string) power.Boot {
 	ctx, cancel := context.WithTimeout(ctx, n.cluster.timeout/2)
 	defer cancel()
 
-	s, err := n.open(ctx, n.machines[machine], reader)
+	s, err := n.open(ctx, n.machines[machine], admin) // Before Talos 1.14.0, only a file has the boot ID.
 	if err != nil {
 		return power.Boot{}
 	}
 	defer s.close()
 
-	id, _ := s.bootID(ctx) // After an error, the node counts as not responding.
+	id, _ := s.bootID(ctx) // After an error, the node still counts as responding.
 
-	return power.Boot{ID: id, GoingDown: s.facts.goingDown(), Platform: s.facts.platform}
+	return power.Boot{Responds: true, ID: id, GoingDown: s.facts.goingDown(), Platform: s.facts.platform}
 }

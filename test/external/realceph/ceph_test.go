@@ -30,6 +30,8 @@ var inactive = regexp.MustCompile(`\b(peered|down|incomplete|unfound)\b`)
 // Every object that was written must be readable afterward.
 func TestCeph(t *testing.T) {
 	c := startCluster(t)
+	c.Expect(t.Run("flags", func(t *testing.T) { setAndRemoveFlags(c.in(t)) })).To(BeTrue())
+
 	finish := c.keepWriting()
 
 	for _, step := range []struct {

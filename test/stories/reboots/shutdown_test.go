@@ -158,7 +158,8 @@ func TestShutdownThatIsCanceledAtEachStepLeavesNothingBehind(t *testing.T) {
 }
 
 func TestShutdownWithADeadlineSkipsWaitsAndNamesThem(t *testing.T) {
-	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+	// This version has no resource with the boot ID.
+	bubble.Shape{Workers: 1, Talos: "v1.13.9"}.Run(t, func(c *bubble.Cluster) {
 		addDatabase(c, "w1", "example.com/never")
 
 		c.RequestShutdown(0)

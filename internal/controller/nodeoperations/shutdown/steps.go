@@ -139,6 +139,11 @@ func (r *Runner) hold(ctx context.Context, cluster workload.Shutdown, beforeStar
 func (r *Runner) powerOff(ctx context.Context) (waitsFor string, err error) {
 	machines, waitsFor := r.record.ToPowerOff(&r.input)
 
+	// Nodes that Ichor cannot reach are not therefore off.
+	if waitsFor == "" && r.record.Step == power.StepControlPlane && workload.Endpoint(ctx, r.Scope.Client, r.Scope.Key) == "" {
+		return "the Kubernetes API still responds, but the Talos API of no control-plane node does", nil
+	}
+
 	var calls errgroup.Group
 
 	calls.SetLimit(parallelCalls)

@@ -18,12 +18,13 @@ import (
 
 // Boot is what a node reports about its current boot. It is the zero value for a node that does not respond.
 type Boot struct {
+	Responds  bool
 	ID        string
 	GoingDown bool
 	Platform  string
 }
 
-// Runs reports whether the node responds, and is not shutting down.
+// Runs reports whether the node has told its boot ID, and is not shutting down.
 func (b Boot) Runs() bool { return b.ID != "" && !b.GoingDown }
 
 // Machine is one Machine of the Cluster.
@@ -233,12 +234,12 @@ func (in *Input) Operating() string {
 func (r Record) ToPowerOff(in *Input) (machines []Machine, waitsFor string) {
 	concerned := func(m *Machine) bool {
 		if r.Step == StepWorkers {
-			return m.Boot.ID != "" && !m.ControlPlane && !m.RunsManager
+			return m.Boot.Responds && !m.ControlPlane && !m.RunsManager
 		}
 
-		switchedOnAgain := r.Boots[m.Name] != "" && r.Boots[m.Name] != m.Boot.ID
+		switchedOnAgain := m.Boot.Runs() && r.Boots[m.Name] != "" && r.Boots[m.Name] != m.Boot.ID
 
-		return m.Boot.ID != "" && (m.ControlPlane || m.RunsManager) && !switchedOnAgain
+		return m.Boot.Responds && (m.ControlPlane || m.RunsManager) && !switchedOnAgain
 	}
 
 	for _, manager := range []bool{false, true} {

@@ -72,7 +72,7 @@ func (m *Machine) Describe() string {
 	switch {
 	case m.Boot.GoingDown:
 		return "the node is shutting down"
-	case m.Boot.Runs():
+	case m.Boot.Responds:
 		return "the node runs"
 	default:
 		return "the node is off or unreachable"

@@ -124,10 +124,14 @@ func (c *cluster) run(arguments ...string) answer {
 				"or set spec.nodeOperations.storageChecks.ceph to Ignore", operatorApp)}
 	}
 
-	output, err := c.source.Exec(c.operator, operatorApp, append([]string{"timeout", timeoutSeconds}, c.commandLine(arguments)...))
+	output, err := c.exec(arguments)
 	c.answers[key] = answer{output, problemOf(key, output, err)}
 
 	return c.answers[key]
+}
+
+func (c *cluster) exec(arguments []string) (storage.Output, error) {
+	return c.source.Exec(c.operator, operatorApp, append([]string{"timeout", timeoutSeconds}, c.commandLine(arguments)...))
 }
 
 func problemOf(command string, output storage.Output, err error) *obstacle {

@@ -168,14 +168,18 @@ func (c *cluster) recorded(key string) ([]string, error) {
 	return strings.FieldsFunc(values[key], func(r rune) bool { return r == ',' }), nil
 }
 
-// must runs a command that changes Ceph.
+// must runs a command that changes Ceph, after another has been read. Unlike those, it may print nothing.
 func (c *cluster) must(arguments ...string) error {
-	switch a := c.run(arguments...); {
-	case a.problem != nil:
-		return errors.New(a.problem.detail)
-	case a.Status != 0:
-		return fmt.Errorf("ceph %s exited with status %d", strings.Join(arguments, " "), a.Status)
-	default:
+	command := strings.Join(arguments, " ")
+
+	output, err := c.exec(arguments)
+	if err == nil && output.Status == 0 {
 		return nil
 	}
+
+	if problem := problemOf(command, output, err); problem != nil {
+		return errors.New(problem.detail)
+	}
+
+	return fmt.Errorf("ceph %s exited with status %d", command, output.Status)
 }
