@@ -372,6 +372,9 @@ func (o *observation) readMachines() {
 		out.Orphan = out.Orphan && nodeops.Covers(m.object)
 		out.Operation = m.operation(o.lease)
 
+		state, _ := nodeops.StateOf(m.object) // The plan reports an unreadable state.
+		out.InMaintenance = state.Requests.Maintenance.Wanted()
+
 		history := o.plane.historyOf(m)
 		out.LeaveFailed = history.leaveFailed
 		out.BootstrapCalled = history.bootstrap

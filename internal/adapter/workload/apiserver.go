@@ -28,6 +28,7 @@ import (
 // APIServer is a client for the probes of a changed node. Its errors have stable messages without secrets.
 type APIServer struct {
 	client kubernetes.Interface
+	config *rest.Config
 	tls    *tls.Config
 	dial   Dialer
 	name   string
@@ -43,7 +44,7 @@ func NewAPIServer(ctx context.Context, management client.Reader, cluster client.
 
 	config.QPS = -1
 
-	server := &APIServer{name: "the control-plane endpoint", dial: config.Dial}
+	server := &APIServer{name: "the control-plane endpoint", config: config, dial: config.Dial}
 	if server.dial == nil {
 		server.dial = new(net.Dialer).DialContext
 	}
@@ -69,6 +70,9 @@ func NewAPIServer(ctx context.Context, management client.Reader, cluster client.
 
 	return server, nil
 }
+
+// Client returns a general client for the same API server.
+func (a *APIServer) Client() (client.Client, error) { return client.New(a.config, client.Options{}) }
 
 // failed describes a failed request without quoting the response, which may repeat a token.
 func (a *APIServer) failed(request string, err error) error {

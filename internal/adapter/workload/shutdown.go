@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/go-logr/logr"
 	"golang.org/x/sync/errgroup"
@@ -16,9 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -36,104 +35,12 @@ type Shutdown struct {
 	Manager types.UID
 }
 
-// Hold is how a Node is kept free of new pods.
-type Hold int
-
-// The values of Hold. Tainted is for the Nodes on which the manager must be able to start.
-const (
-	Released Hold = iota
-	Closed
-	Tainted
-)
-
-func (s Shutdown) nodes(ctx context.Context) ([]corev1.Node, error) {
-	list, err := bounded.List(ctx, bounded.From(s.Client, &corev1.NodeList{}, ""), metav1.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("list Nodes: %w", err)
-	}
-
-	return list.Items, nil
-}
-
-// ReadyBoots returns the boot ID of each ready Node.
-func (s Shutdown) ReadyBoots(ctx context.Context) (map[string]string, error) {
-	nodes, err := s.nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	boots := map[string]string{}
-
-	for i := range nodes {
-		if health.NodeReady(&nodes[i]) {
-			boots[nodes[i].Name] = nodes[i].Status.NodeInfo.BootID
-		}
-	}
-
-	return boots, nil
-}
-
-// HoldNodes gives each Node its Hold. It never uncordons a Node that something else has cordoned.
-func (s Shutdown) HoldNodes(ctx context.Context, holdOf func(node string) Hold) error {
-	nodes, err := s.nodes(ctx)
-	if err != nil {
-		return err
-	}
-
-	var changes errgroup.Group
-
-	changes.SetLimit(parallelChanges)
-
-	for i := range nodes {
-		name := nodes[i].Name
-
-		if !applyHold(&nodes[i], holdOf(name)) {
-			continue
-		}
-
-		changes.Go(func() error {
-			return client.IgnoreNotFound(patchNode(ctx, s.Client, "update", name, func(node *corev1.Node, changes []string) []string {
-				applyHold(node, holdOf(name))
-
-				return changes
-			}))
-		})
-	}
-
-	return changes.Wait()
-}
-
-func isShutdownTaint(taint corev1.Taint) bool { return taint.Key == controlplanev1.ShutdownTaint }
-
-// applyHold edits a Node, and reports whether it has changed.
-func applyHold(node *corev1.Node, hold Hold) (changed bool) {
-	switch cordonedByShutdown := metav1.HasAnnotation(node.ObjectMeta, controlplanev1.ShutdownAnnotation); {
-	case hold == Closed && !node.Spec.Unschedulable:
-		metav1.SetMetaDataAnnotation(&node.ObjectMeta, controlplanev1.ShutdownAnnotation, changeCordon)
-		node.Spec.Unschedulable, changed = true, true
-	case hold != Closed && cordonedByShutdown:
-		delete(node.Annotations, controlplanev1.ShutdownAnnotation)
-		node.Spec.Unschedulable, changed = false, true
-	}
-
-	if slices.ContainsFunc(node.Spec.Taints, isShutdownTaint) == (hold == Tainted) {
-		return changed
-	}
-
-	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, isShutdownTaint)
-	if hold == Tainted {
-		node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: controlplanev1.ShutdownTaint, Effect: corev1.TaintEffectNoSchedule})
-	}
-
-	return true
-}
-
-// runningPods returns the ready Nodes, and the unfinished pods on them that match a label selector. No kubelet would
-// confirm the end of any other pod.
-func (s Shutdown) runningPods(ctx context.Context, selector string) (_ []corev1.Pod, readyBoots map[string]string, _ error) {
+// runningPods returns the unfinished pods on ready Nodes that match a label selector. No kubelet would confirm the end
+// of any other pod.
+func (s Shutdown) runningPods(ctx context.Context, selector string) ([]corev1.Pod, error) {
 	readyBoots, err := s.ReadyBoots(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
 	all := bounded.From(s.Client, &corev1.PodList{}, "")
@@ -154,10 +61,10 @@ func (s Shutdown) runningPods(ctx context.Context, selector string) (_ []corev1.
 
 	list, err := bounded.List(ctx, relevant, metav1.ListOptions{LabelSelector: selector})
 	if err != nil {
-		return nil, nil, fmt.Errorf("list pods: %w", err)
+		return nil, fmt.Errorf("list pods: %w", err)
 	}
 
-	return list.Items, readyBoots, nil
+	return list.Items, nil
 }
 
 // stays reports whether a pod with a volume runs until its node shuts down: other pods need it to unmount, or it would
@@ -168,12 +75,17 @@ func (s Shutdown) stays(ctx context.Context, pod *corev1.Pod) bool {
 		return t.ToleratesTaint(logr.FromContextOrDiscard(ctx), cordon, false)
 	})
 
-	return toleratesCordon || ceph.Serves(pod) || (s.Manager != "" && pod.UID == s.Manager)
+	// No manager owns the field if the scheduler has set it.
+	namesItsNode := slices.ContainsFunc(pod.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool {
+		return entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:nodeName"`)
+	})
+
+	return toleratesCordon || namesItsNode || ceph.Serves(pod) || (s.Manager != "" && pod.UID == s.Manager)
 }
 
 // StopWorkloads deletes the pods that use volumes, with their grace period. A PodDisruptionBudget limits only evictions.
 func (s Shutdown) StopWorkloads(ctx context.Context) (waitsFor string, _ error) {
-	pods, _, err := s.runningPods(ctx, "")
+	pods, err := s.runningPods(ctx, "")
 	if err != nil {
 		return "", err
 	}
@@ -206,7 +118,7 @@ func (s Shutdown) StopWorkloads(ctx context.Context) (waitsFor string, _ error) 
 // AttachedVolumes waits for the volumes that are attached to a ready Node although no pod there uses them, and then for
 // Longhorn to stop exporting its shared volumes.
 func (s Shutdown) AttachedVolumes(ctx context.Context) (waitsFor string, _ error) {
-	pods, readyBoots, err := s.runningPods(ctx, "")
+	pods, err := s.runningPods(ctx, "")
 	if err != nil {
 		return "", err
 	}
@@ -216,22 +128,20 @@ func (s Shutdown) AttachedVolumes(ctx context.Context) (waitsFor string, _ error
 		return "", err
 	}
 
-	attachments, err := bounded.List(ctx, bounded.From(s.Client, &storagev1.VolumeAttachmentList{}, ""), metav1.ListOptions{})
+	attachments, err := s.attachments(ctx)
 	if err != nil {
-		return "", fmt.Errorf("list VolumeAttachments: %w", err)
+		return "", err
 	}
 
 	var attached []string
 
-	for i := range attachments.Items {
-		spec := &attachments.Items[i].Spec
-
-		if _, ready := readyBoots[spec.NodeName]; ready && spec.Source.PersistentVolumeName != nil && !used.Has(*spec.Source.PersistentVolumeName) {
-			attached = append(attached, *spec.Source.PersistentVolumeName)
+	for i := range attachments {
+		if volume := attachments[i].Source.PersistentVolumeName; volume != nil && !used.Has(*volume) {
+			attached = append(attached, *volume)
 		}
 	}
 
-	exporters, _, err := s.runningPods(ctx, shareManagerLabel)
+	exporters, err := s.runningPods(ctx, shareManagerLabel)
 
 	for i := range exporters {
 		if volume := exporters[i].Labels[shareManagerLabel]; !used.Has(volume) {
@@ -240,6 +150,27 @@ func (s Shutdown) AttachedVolumes(ctx context.Context) (waitsFor string, _ error
 	}
 
 	return waitingFor("volumes to detach", attached), err
+}
+
+// attachments returns those of the ready Nodes.
+func (s Shutdown) attachments(ctx context.Context) (specs []storagev1.VolumeAttachmentSpec, _ error) {
+	readyBoots, err := s.ReadyBoots(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	list, err := bounded.List(ctx, bounded.From(s.Client, &storagev1.VolumeAttachmentList{}, ""), metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list VolumeAttachments: %w", err)
+	}
+
+	for i := range list.Items {
+		if _, ready := readyBoots[list.Items[i].Spec.NodeName]; ready {
+			specs = append(specs, list.Items[i].Spec)
+		}
+	}
+
+	return specs, nil
 }
 
 // shareManagerLabel names the volume that a pod of Longhorn exports. Source: longhorn-manager, GetShareManagerLabels.

@@ -3,6 +3,7 @@
 package workload
 
 import (
+	"maps"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -23,9 +24,17 @@ func TestShutdownStopsThePodsWithVolumesAndAwaitsTheirDetachment(t *testing.T) {
 	for name, change := range map[string]func(*corev1.Pod){
 		"database": func(*corev1.Pod) {},
 		"stranded": func(pod *corev1.Pod) { pod.Spec.NodeName = "down" },
-		"agent":    func(pod *corev1.Pod) { pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}} },
-		"monitor":  func(pod *corev1.Pod) { pod.Labels = map[string]string{"app": "rook-ceph-mon"} },
-		"manager":  func(pod *corev1.Pod) { pod.UID = "manager" },
+		"agent": func(pod *corev1.Pod) {
+			pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
+		},
+		"monitor": func(pod *corev1.Pod) { pod.Labels = map[string]string{"app": "rook-ceph-mon"} },
+		"manager": func(pod *corev1.Pod) { pod.UID = "manager" },
+		"pinned": func(pod *corev1.Pod) {
+			pod.ManagedFields = []metav1.ManagedFieldsEntry{{
+				Manager: "controller", Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: "v1",
+				FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:nodeName":{}}}`),
+			}}
+		},
 	} {
 		_, claim := storagetest.LocalVolume(name, "up")
 		source := corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: name}}
@@ -38,7 +47,7 @@ func TestShutdownStopsThePodsWithVolumesAndAwaitsTheirDetachment(t *testing.T) {
 	}
 
 	exporter := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "exporter", Labels: map[string]string{shareManagerLabel: "shared"}}, Spec: corev1.PodSpec{NodeName: "up"}}
-	s := Shutdown{Client: fake.NewClientBuilder().WithObjects(append(objects, exporter)...).Build(), Manager: "manager"}
+	s := Shutdown{Client: fake.NewClientBuilder().WithReturnManagedFields().WithObjects(append(objects, exporter)...).Build(), Manager: "manager"}
 
 	g.Expect(s.StopWorkloads(t.Context())).To(Equal("waiting for pods to terminate: default/database"))
 	g.Expect(s.StopWorkloads(t.Context())).To(BeEmpty())
@@ -69,7 +78,7 @@ func TestRookStopsAndStartsInItsDocumentedOrder(t *testing.T) {
 
 		for _, d := range rook().deployments {
 			if d.Spec.Replicas != nil && *d.Spec.Replicas == 0 {
-				apps[d.Labels["app"]] = true
+				apps[d.Spec.Template.Labels["app"]] = true
 			}
 		}
 
@@ -88,4 +97,28 @@ func TestRookStopsAndStartsInItsDocumentedOrder(t *testing.T) {
 
 	g.Expect(rook().Start(t.Context(), true)).To(BeEmpty())
 	g.Expect(rook().deployments).To(HaveEach(WithTransform(func(d appsv1.Deployment) bool { return *d.Spec.Replicas == 1 && len(d.Annotations) == 0 }, BeTrue())))
+}
+
+func TestCephIsInUseWhileAReadyNodeHasItsVolume(t *testing.T) {
+	for node, want := range map[string]bool{"up": true, "down": false} {
+		attachment := &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
+		attachment.Spec = storagev1.VolumeAttachmentSpec{NodeName: node, Attacher: "rook-ceph.rbd.csi.ceph.com"}
+		s := Shutdown{Client: fake.NewClientBuilder().WithObjects(storagetest.Node("up"), attachment).Build()}
+
+		NewWithT(t).Expect(s.UsesCeph(t.Context())).To(Equal(want), node)
+	}
+}
+
+func TestHoldKeepsTheAutoscalerOffAndIsUndoneExactly(t *testing.T) {
+	g := NewWithT(t)
+
+	for _, own := range []map[string]string{{}, {scaleDownDisabled: "true"}} {
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: maps.Clone(own)}}
+
+		g.Expect(applyHold(node, Closed)).To(BeTrue())
+		g.Expect(Cordoned(node)).To(BeTrue())
+		g.Expect(applyHold(node, Closed)).To(BeFalse())
+		g.Expect(applyHold(node, Released)).To(BeTrue())
+		g.Expect(node.Annotations).To(Equal(own))
+	}
 }

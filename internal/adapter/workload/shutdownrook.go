@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	appsv1 "k8s.io/api/apps/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -25,14 +26,21 @@ type Rook struct {
 	deployments []appsv1.Deployment
 }
 
-// ReadRook reads Rook's Deployments.
+// ReadRook reads all Deployments, because that of Rook's operator has its label only in the pod template.
 func (s Shutdown) ReadRook(ctx context.Context) (*Rook, error) {
-	list, err := bounded.List(ctx, bounded.From(s.Client, &appsv1.DeploymentList{}, ""), metav1.ListOptions{LabelSelector: ceph.AppLabel})
+	list, err := bounded.List(ctx, bounded.From(s.Client, &appsv1.DeploymentList{}, ""), metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("list Deployments: %w", err)
 	}
 
 	return &Rook{shutdown: s, deployments: list.Items}, nil
+}
+
+// UsesCeph reports whether a Ceph volume is still attached to a ready Node, which could not unmount it without Ceph.
+func (s Shutdown) UsesCeph(ctx context.Context) (bool, error) {
+	attachments, err := s.attachments(ctx)
+
+	return slices.ContainsFunc(attachments, func(a storagev1.VolumeAttachmentSpec) bool { return ceph.IsDriver(a.Attacher) }), err
 }
 
 func isStopped(d appsv1.Deployment) bool {
@@ -44,7 +52,7 @@ func (r *Rook) Stopping() bool { return slices.ContainsFunc(r.deployments, isSto
 
 func (r *Rook) matching(apps *regexp.Regexp) (found []*appsv1.Deployment) {
 	for i := range r.deployments {
-		if apps.MatchString(r.deployments[i].Labels[ceph.AppLabel]) {
+		if apps.MatchString(r.deployments[i].Spec.Template.Labels[ceph.AppLabel]) {
 			found = append(found, &r.deployments[i])
 		}
 	}
@@ -54,7 +62,7 @@ func (r *Rook) matching(apps *regexp.Regexp) (found []*appsv1.Deployment) {
 
 // Stop scales each group of Deployments to zero once the pods of those before it are gone, or with hurry at once.
 func (r *Rook) Stop(ctx context.Context, hurry bool) (waitsFor string, _ error) {
-	pods, _, err := r.shutdown.runningPods(ctx, ceph.AppLabel)
+	pods, err := r.shutdown.runningPods(ctx, ceph.AppLabel)
 	if err != nil {
 		return "", err
 	}

@@ -49,6 +49,14 @@ func noOperationInterferes(p *planner, m *Machine) *rejection {
 	return deferral(p.awaitOperations(admission.Request{Purpose: admission.Repair, TakesNothing: takesNothing}))
 }
 
+func notInMaintenance(_ *planner, m *Machine) *Decision {
+	if !m.InMaintenance {
+		return nil
+	}
+
+	return wait(controlplanev1.InMaintenanceReason, "Machine %s is not deleted while its node is in maintenance", m.Name)
+}
+
 func storageAllows(_ *planner, m *Machine) *Decision {
 	if m.StorageBlocker == "" {
 		return nil

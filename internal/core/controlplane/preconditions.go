@@ -48,6 +48,7 @@ var removal = []precondition{
 	{"A pending topology version change would cause a needless replacement.", topologySettled},
 	{"One machine at a time.", noMachineDeleting},
 	{"An in-place operation already disrupts one node.", otherOperation},
+	{"A node that the user repairs is expected back.", notInMaintenance},
 	{"A Machine is deleted only if its replacement can be created.", replaceable},
 	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersHealthy},
 	{"The remaining members must form a quorum.", memberMayLeave},

@@ -103,6 +103,9 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 			"A pending topology version change would cause a needless replacement.": {{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason}},
 			"One machine at a time.":                                                {{change: deletedUpTo(cp01, deletionStarted), blocksWith: controlplanev1.PlanMachineDeletingReason}},
 			"An in-place operation already disrupts one node.":                      {{change: rebooting(cp02), blocksWith: controlplanev1.PlanOperationRunningReason}},
+			"A node that the user repairs is expected back.": {
+				{change: onMachines(func(m *controlplane.Machine) { m.InMaintenance = true })(cp01), blocksWith: controlplanev1.InMaintenanceReason},
+			},
 			"A Machine is deleted only if its replacement can be created.": {
 				{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason},
 				{when: "scaling down", change: with(noTemplate, wantReplicas(3))},
@@ -117,6 +120,7 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 			"Cluster deletion takes precedence.":                                                 {{change: clusterDeleting, blocksWith: deferred}},
 			"A pending topology version change would make the replacement outdated immediately.": {{change: topologyWantsNewerVersion, blocksWith: deferred}},
 			"A node that Ichor is rebooting is not unhealthy.":                                   {{change: rebooting(cp05), blocksWith: deferred}},
+			"Neither is one that the user repairs.":                                              {{change: onMachines(func(m *controlplane.Machine) { m.InMaintenance = true })(cp05), blocksWith: deferred}},
 			"After an outage, the last nodes get time to return.":                                {{change: onMachines(func(m *controlplane.Machine) { m.OutageGrace = "nodes are returning" })(cp05), blocksWith: deferred}},
 			"A Machine is remediated only if its replacement can be created.":                    {{change: noSecrets, blocksWith: deferred}},
 			"Another replacement will not fix a failure that recurs on each one.":                {{change: with(maxRetry(1), createdByRemediation(cp05, firstRetry, time.Minute)), blocksWith: cannotBeRemediated}},

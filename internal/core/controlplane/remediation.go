@@ -48,6 +48,7 @@ var remediation = []struct {
 	{"Cluster deletion takes precedence.", func(p *planner, _ *Machine) *rejection { return deferral(clusterNotDeleting(p, nil)) }},
 	{"A pending topology version change would make the replacement outdated immediately.", func(p *planner, _ *Machine) *rejection { return deferral(topologySettled(p, nil)) }},
 	{"A node that Ichor is rebooting is not unhealthy.", noOperationInterferes},
+	{"Neither is one that the user repairs.", func(p *planner, m *Machine) *rejection { return deferral(notInMaintenance(p, m)) }},
 	{"After an outage, the last nodes get time to return.", outageGraceOver},
 	{"A Machine is remediated only if its replacement can be created.", func(p *planner, m *Machine) *rejection { return deferral(replaceable(p, m)) }},
 	{"Another replacement will not fix a failure that recurs on each one.", retryLimits},

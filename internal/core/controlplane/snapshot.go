@@ -170,6 +170,9 @@ type Machine struct {
 	// Operation is the name of the in-place operation that is running on it, or empty.
 	Operation string
 
+	// InMaintenance is true from the request of a maintenance on, also if its node is down and the operation cannot start.
+	InMaintenance bool
+
 	// OutageGrace is why its node still has time to return from an outage, or empty.
 	OutageGrace string
 

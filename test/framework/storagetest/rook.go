@@ -49,6 +49,11 @@ func deployed(name, node string, set map[string]string) []Object {
 
 	deployment := &appsv1.Deployment{ObjectMeta: pod.ObjectMeta}
 	deployment.Name = "rook-ceph-" + strings.ReplaceAll(name, ".", "-")
+
+	if name == "operator" { // Source: Rook, deploy/examples/operator.yaml.
+		deployment.Labels = map[string]string{"operator": "rook"}
+	}
+
 	deployment.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: node}
 	deployment.Spec.Selector = &metav1.LabelSelector{MatchLabels: set}
 	deployment.Spec.Template.Labels = set

@@ -55,8 +55,8 @@ type clusterView struct {
 	// heldDeletion is set if a gate holds the deletion of a Machine.
 	heldDeletion nodeops.Blocker
 
-	// refusedShutdown is why a requested shutdown does not begin.
-	refusedShutdown nodeops.Blocker
+	// rejectedShutdown is why a requested shutdown does not begin.
+	rejectedShutdown nodeops.Blocker
 
 	// problem is why no node can be assessed.
 	problem error

@@ -72,7 +72,7 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 		plan.Warnings = append(plan.Warnings, warning)
 	}
 
-	if blocker := cmp.Or(v.refusedShutdown, v.heldDeletion); blocker.Blocks() {
+	if blocker := cmp.Or(v.rejectedShutdown, v.heldDeletion); blocker.Blocks() {
 		plan.Reason = blocker.Reason
 		plan.Message = blocker.Message
 	}

@@ -20,7 +20,7 @@ import (
 const shutdownInterval = time.Second
 
 // shutDown advances a shutdown or a start, and publishes that instead of the plan. It returns the zero result if the
-// cluster is in service, and then adds a refusal to v.
+// cluster is in service, and then adds a rejection to v.
 func (s *pass) shutDown(ctx context.Context, v *clusterView) (ctrl.Result, error) {
 	if record := power.RecordOf(s.TCP); v.problem != nil || (!record.Active() && !record.Due(s.TCP.Spec.Shutdown, v.Now)) {
 		return ctrl.Result{}, nil
@@ -43,7 +43,7 @@ func (s *pass) shutDown(ctx context.Context, v *clusterView) (ctrl.Result, error
 	case err != nil:
 		return ctrl.Result{}, err
 	case result.Status.Blocks() && result.Step == "":
-		v.refusedShutdown = result.Status
+		v.rejectedShutdown = result.Status
 
 		return ctrl.Result{}, nil
 	case result.Step == "":

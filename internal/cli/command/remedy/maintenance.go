@@ -51,7 +51,13 @@ func (o *Maintenance) Start(c *Cluster, ctx context.Context, host string) (strin
 		spec.Mode = controlplanev1.PowerOffMaintenance
 	}
 
-	spec.DurationSeconds = int32(duration.Seconds())
+	// The field counts from the end of the drain, and the flag from now.
+	total := duration
+	if state, _ := nodeops.StateOf(m); state.OutOfService() && o.For > 0 {
+		total = min(total+time.Since(state.Record.Since), longestMaintenance)
+	}
+
+	spec.DurationSeconds = int32(total.Seconds())
 
 	return "Requested a maintenance of " + host + " for " + duration.String(), c.request(ctx, m, "maintenance", spec)
 }

@@ -35,6 +35,17 @@ func TestMaintenanceKeepsWhatItsFlagsDoNotChange(t *testing.T) {
 	g.Expect(target.EndMaintenance(t.Context(), "w")).To(HavePrefix("No maintenance"))
 }
 
+func TestMaintenanceIsExtendedFromNow(t *testing.T) {
+	g := NewWithT(t)
+	since := time.Now().Add(-110 * time.Minute).UTC().Format(time.RFC3339)
+	target := newTarget(newWorker(map[string]string{
+		controlplanev1.OperationAnnotation: `{"step":"OutOfService","since":"` + since + `","work":{"kind":"Maintenance"}}`,
+	}))
+
+	g.Expect((&remedy.Maintenance{For: time.Hour}).Start(target, t.Context(), "w")).To(HaveSuffix("for 1h0m0s"))
+	g.Expect(specOf(t, target).Maintenance.DurationSeconds).To(BeNumerically(">=", 170*60))
+}
+
 func TestShutdownShowsItsPlanAndAsksFirst(t *testing.T) {
 	g := NewWithT(t)
 	target := newTarget(newWorker(nil))
@@ -58,7 +69,7 @@ func TestShutdownShowsItsPlanAndAsksFirst(t *testing.T) {
 	g.Expect(stored()).To(BeZero())
 }
 
-func TestPowerOffIsRefusedIfTheProviderSwitchesMachinesOn(t *testing.T) {
+func TestPowerOffIsRejectedIfTheProviderSwitchesMachinesOn(t *testing.T) {
 	g := NewWithT(t)
 	worker := newWorker(nil)
 	worker.Spec.InfrastructureRef.Kind = "Metal3Machine"

@@ -82,8 +82,8 @@ func (c *Cluster) shutdownPlan(ctx context.Context) (string, error) {
 		hosts[step] = append(hosts[step], consent.HostOf(&machines[i]))
 	}
 
-	if refusal := input.Refusal(); refusal.Blocks() {
-		return "", rejectf("%s", refusal.Message)
+	if rejection := input.Rejection(); rejection.Blocks() {
+		return "", rejectf("%s", rejection.Message)
 	}
 
 	lines := []string{"To shut Cluster " + c.Cluster.Name + " down, Ichor:"}

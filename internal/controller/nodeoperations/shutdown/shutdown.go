@@ -47,7 +47,7 @@ type Runner struct {
 
 // Result is the state after Run.
 type Result struct {
-	// Step is empty if the cluster is in service. Status is then set only if a request is refused.
+	// Step is empty if the cluster is in service. Status is then set only if a request is rejected.
 	Step   power.Step
 	Status nodeops.Blocker
 
@@ -60,8 +60,8 @@ func (r *Runner) Run(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 
-	if refusal := r.input.Refusal(); refusal.Blocks() && !r.record.Active() {
-		return Result{Status: refusal}, nil
+	if rejection := r.input.Rejection(); rejection.Blocks() && !r.record.Active() {
+		return Result{Status: rejection}, nil
 	}
 
 	if err := r.store(ctx, power.Redirect(r.record, &r.input)); err != nil {
@@ -89,7 +89,7 @@ func (r *Runner) Run(ctx context.Context) (Result, error) {
 	return Result{}, nil
 }
 
-// observe reads the record live, because a stale one would repeat a step, and asks each node for its boot.
+// observe reads the record live, because a stale one would repeat a step, and reads each node's boot.
 func (r *Runner) observe(ctx context.Context) error {
 	s := r.Scope
 	r.tcp = &controlplanev1.TalosControlPlane{}

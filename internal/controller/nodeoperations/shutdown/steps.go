@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/util/sets"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
@@ -76,7 +77,7 @@ func (r *Runner) dispatch(ctx context.Context) (waitsFor string, _ error) {
 		return r.release(ctx)
 	}
 
-	live, err := r.Scope.WorkloadClient(ctx)
+	live, err := r.connect(ctx)
 
 	switch {
 	case err == nil:
@@ -86,6 +87,33 @@ func (r *Runner) dispatch(ctx context.Context) (waitsFor string, _ error) {
 	default:
 		return "", errUnreachable
 	}
+}
+
+// connect falls back to a node's own API server. A manager in the cluster cannot resolve the endpoint's name until it has
+// let the cluster's DNS start.
+func (r *Runner) connect(ctx context.Context) (client.Client, error) {
+	live, err := r.Scope.WorkloadClient(ctx)
+	if err == nil || r.record.Step.Stops() {
+		return live, err
+	}
+
+	for i := range r.input.Machines {
+		m := &r.input.Machines[i]
+		if !m.ControlPlane || !m.Boot.Runs() {
+			continue
+		}
+
+		if node := r.Scope.Talos.Inspect(ctx, m.Name); node.Err == nil {
+			server, err := workload.NewAPIServer(ctx, r.Scope.Client, r.Scope.Key, node.APIServerAddress())
+			if err != nil {
+				return nil, err
+			}
+
+			return server.Client()
+		}
+	}
+
+	return nil, err
 }
 
 func (r *Runner) inCluster(ctx context.Context, cluster workload.Shutdown) (waitsFor string, _ error) {
@@ -115,7 +143,12 @@ func (r *Runner) inCluster(ctx context.Context, cluster workload.Shutdown) (wait
 // and before the start on any of the control plane. Those get a taint, which also keeps DaemonSets off.
 func (r *Runner) hold(ctx context.Context, cluster workload.Shutdown, beforeStart bool) error {
 	if r.ManagerUnknown {
-		return errors.New("failed to find out whether the manager runs in this cluster")
+		pod, err := workload.FindPod(ctx, cluster.Client, r.Scope.Pod)
+		if err != nil {
+			return err
+		} else if pod != nil {
+			r.ManagerNode = pod.Spec.NodeName
+		}
 	}
 
 	tainted := sets.New(r.ManagerNode)
@@ -198,9 +231,13 @@ func (r *Runner) stopCeph(ctx context.Context, cluster workload.Shutdown) (waits
 		return "", err
 	}
 
-	// Without the flag, the monitors must outlive no OSD, so the daemons are left to the shutdown of their nodes.
+	// Without the flag, or while a volume is mounted, the daemons stop only with their nodes.
 	if !rook.Stopping() {
 		if err := r.keepOSDsIn(ctx, true); err != nil {
+			return "", err
+		}
+
+		if used, err := cluster.UsesCeph(ctx); used || err != nil {
 			return "", err
 		}
 	}

@@ -196,7 +196,7 @@ func (a *assessor) preferMaintenance() {
 	case a.Maintenance.PowersOff() && a.StaysOn.Blocks():
 		a.Work = nodeops.Work{}
 		a.Problem = a.StaysOn
-		a.Problem.Message += ". Start the maintenance without powering off"
+		a.Problem.Message += ". End the maintenance, and start it without powering off"
 	default:
 		a.Work = a.Maintenance.Work()
 	}

@@ -24,7 +24,7 @@ type Boot struct {
 	Platform  string
 }
 
-// Runs reports whether the node has told its boot ID, and is not shutting down.
+// Runs reports whether the node has reported its boot ID, and is not shutting down.
 func (b Boot) Runs() bool { return b.ID != "" && !b.GoingDown }
 
 // Machine is one Machine of the Cluster.
@@ -75,13 +75,13 @@ func (in *Input) names(selects func(*Machine) bool) (names []string) {
 	return names
 }
 
-// Refusal returns why the cluster cannot be shut down, or the zero value.
-func (in *Input) Refusal() admission.Blocker {
+// Rejection returns why the cluster cannot be shut down, or the zero value.
+func (in *Input) Rejection() admission.Blocker {
 	for i := range in.Machines {
 		m := &in.Machines[i]
 
-		if refusal := StaysOn(m.Kind, m.Boot.Platform); refusal.Blocks() {
-			return admission.Blocked(refusal.Reason, "Cannot shut the cluster down, because of Machine %s: %s", m.Name, refusal.Message)
+		if rejection := StaysOn(m.Kind, m.Boot.Platform); rejection.Blocks() {
+			return admission.Blocked(rejection.Reason, "Cannot shut the cluster down, because of Machine %s: %s", m.Name, rejection.Message)
 		}
 	}
 
@@ -196,7 +196,9 @@ func (r Record) Hurries(in *Input) bool {
 	rules := All[r.Step.index()]
 
 	if deadline := in.Spec.Deadline.Time; rules.share > 0 && !deadline.IsZero() {
-		if !in.Now.Before(r.Started.Add(deadline.Sub(r.Started) / 100 * time.Duration(rules.share))) {
+		start := slices.MaxFunc([]time.Time{r.Started, r.Request}, time.Time.Compare) // a later request may have added the deadline
+
+		if !in.Now.Before(start.Add(deadline.Sub(start) / 100 * time.Duration(rules.share))) {
 			return true
 		}
 	}

@@ -77,3 +77,16 @@ func TestUnreadableRecordStartsTheCluster(t *testing.T) {
 		NewWithT(t).Expect(power.Redirect(power.RecordOf(tcp), inputWith("old", "old")).Step).To(Equal(power.StepAwaitNodes), value)
 	}
 }
+
+func TestDeadlineThatIsAddedLaterIsSharedFromItsRequest(t *testing.T) {
+	g := NewWithT(t)
+	in := inputWith("old", "old")
+	in.Now = requested.Add(time.Hour)
+	in.Spec = controlplanev1.ShutdownSpec{Time: metav1.NewTime(in.Now), Deadline: metav1.NewTime(in.Now.Add(5 * time.Minute))}
+	record := power.Redirect(recordAt(power.StepStopWorkloads), in)
+
+	g.Expect(record.Hurries(in)).To(BeFalse())
+
+	in.Now = in.Now.Add(3 * time.Minute)
+	g.Expect(record.Hurries(in)).To(BeTrue())
+}

@@ -48,7 +48,7 @@ func RecordOf(tcp *controlplanev1.TalosControlPlane) (record Record) {
 // Active reports whether the cluster is being shut down, is off, or is starting.
 func (r Record) Active() bool { return r.Step != "" }
 
-// Suspends reports whether a shutdown keeps all other controllers from changing the cluster, and from judging its nodes.
+// Suspends reports whether a shutdown keeps all other controllers from changing the cluster, and from checking its nodes.
 func Suspends(tcp *controlplanev1.TalosControlPlane) bool {
 	record := RecordOf(tcp)
 
@@ -69,7 +69,7 @@ func (r Record) isNew(spec controlplanev1.ShutdownSpec) bool {
 	return !spec.Time.IsZero() && !spec.Time.Time.Equal(r.Request)
 }
 
-// Warning returns what the plan says about a request whose time lies ahead or has passed, or "".
+// Warning returns the plan's warning about a request whose time lies ahead or has passed, or "".
 func (r Record) Warning(spec controlplanev1.ShutdownSpec, now time.Time) string {
 	requested := spec.Time.UTC().Format(time.RFC3339)
 

@@ -67,7 +67,7 @@ func (r Record) skipped() string {
 	return "Did not wait for " + strings.Join(r.Skipped, ", ")
 }
 
-// Describe tells whether the node runs.
+// Describe reports whether the node runs.
 func (m *Machine) Describe() string {
 	switch {
 	case m.Boot.GoingDown:

@@ -51,9 +51,9 @@ func readyTimeout(in *Input) time.Duration   { return in.ReadyTimeout }
 var All = []Rules{
 	{Step: StepFinishOperations, share: 15, Purpose: "waits for the node operations and deletions that are running, and starts no others"},
 	{Step: StepProtect, share: 20, Purpose: "keeps health checks from replacing the Machines"},
-	{Step: StepSnapshot, share: 35, Purpose: "takes an etcd snapshot, if the cluster has a place for snapshots"},
+	{Step: StepSnapshot, share: 35, Purpose: "takes an etcd snapshot, if the cluster has a target for snapshots"},
 	{Step: StepCordon, share: 40, Purpose: "cordons all Nodes"},
-	{Step: StepStopWorkloads, share: 60, Purpose: "deletes the pods that use volumes, whatever their PodDisruptionBudgets say"},
+	{Step: StepStopWorkloads, share: 60, Purpose: "deletes the pods that use volumes, regardless of their PodDisruptionBudgets"},
 	{Step: StepDetachVolumes, share: 70, Purpose: "waits until the volumes are detached"},
 	{Step: StepStopCeph, share: 80, Purpose: "sets noout and stops Rook's daemons, if the cluster has Ceph"},
 	{Step: StepWorkers, share: 90, limit: restartTimeout, Purpose: "switches off the workers"},

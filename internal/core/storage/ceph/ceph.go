@@ -43,7 +43,7 @@ func (s *System) AtStake() (string, error) {
 	}
 
 	volumes, err := s.source.Volumes(func(pv *corev1.PersistentVolume) bool {
-		return pv.Spec.CSI != nil && strings.HasSuffix(pv.Spec.CSI.Driver, ".csi.ceph.com")
+		return pv.Spec.CSI != nil && IsDriver(pv.Spec.CSI.Driver)
 	})
 	if err != nil {
 		return "", err
@@ -159,3 +159,6 @@ func (s *System) evaluate(request storage.Request, checks func(*query) []check) 
 
 	return verdict
 }
+
+// IsDriver reports whether a CSI driver is one of Ceph's.
+func IsDriver(name string) bool { return strings.HasSuffix(name, ".csi.ceph.com") }
