@@ -184,7 +184,7 @@ func TestEtcdRestoreAcceptsASnapshotFromBeforeAKubernetesCARotation(t *testing.T
 		stored := &corev1.Secret{}
 		r.Expect(r.client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: "c-talos"}, stored)).To(Succeed())
 
-		next, err := secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{})
+		next, err := secrets.AdvanceRotation(stored, secrets.Requesting(secrets.KubernetesCA, "1"), clock.RealClock{})
 		r.Expect(err).NotTo(HaveOccurred())
 		r.Expect(r.client.Update(t.Context(), next)).To(Succeed())
 		r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=c-")))

@@ -64,6 +64,11 @@ var remedyCommands = []remedyCommand{
 		run:     (*remedy.Cluster).Erase,
 	},
 	{
+		use: "rotate SECRET", short: "Replace one secret of the cluster, or all", args: cobra.ExactArgs(1), asks: true,
+		warning: "SECRET is one of:\n  " + strings.Join(remedy.SecretNames(), "\n  ") + "\n\nA rotation cannot be canceled once it has started.",
+		run:     (*remedy.Cluster).Rotate, cancel: (*remedy.Cluster).CancelRotation,
+	},
+	{
 		use: "rotate-ca", short: "Rotate the CA of the Talos API, or of Kubernetes", args: cobra.NoArgs, asks: true,
 		warning: "A rotation cannot be canceled once it has started.",
 		bind:    bindRotation,

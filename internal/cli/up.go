@@ -24,7 +24,7 @@ func newUpCommand(version string, streams genericiooptions.IOStreams) *cobra.Com
 		Long: `Create or update the cluster of a folder from init or adopt. The command runs a management cluster as local processes, validates the
 folder, shows what will change, and follows the nodes until they are up to date. Run it again after every edit, or after an interruption.
 
-It names each disk that it erases, each Machine that it deletes, each reboot and a CA rotation, and asks first. The controllers can do
+It names each disk that it erases, each Machine that it deletes, each reboot and a rotation, and asks first. The controllers can do
 nothing else of that kind: if more becomes necessary, it asks again.
 
 It keeps its state encrypted in the cluster, so any computer with the folder and the secrets file can run it, one at a time. The working

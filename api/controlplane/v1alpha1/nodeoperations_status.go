@@ -67,7 +67,7 @@ type NodeOperationsStatus struct {
 	// +kubebuilder:validation:MaxLength=8192
 	Aftermath string `json:"aftermath,omitempty"`
 
-	// caRotation describes the phase of a running CA rotation.
+	// caRotation describes the phase of a running rotation, or of a move of the endpoint.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=8192

@@ -55,7 +55,7 @@ type TalosControlPlaneSpec struct {
 	// +optional
 	NodeOperations NodeOperationsSpec `json:"nodeOperations,omitempty,omitzero"`
 
-	// rotate requests the rotation of a CA.
+	// rotate requests the rotation of the cluster's CAs, keys and tokens.
 	// +optional
 	Rotate RotateSpec `json:"rotate,omitempty,omitzero"`
 

@@ -46,7 +46,7 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 		return in, err
 	}
 
-	rotation, err := secrets.CARotationOf(bundleSecret)
+	rotation, err := secrets.RotationOf(bundleSecret)
 	if err != nil {
 		return in, err
 	}
@@ -55,7 +55,7 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 	in.render, err = observed.Resolve(r.Inputs.Live(ctx, seen.config.Namespace))
 	in.render.Contract = contract
 	in.render.Bundle = bundle
-	in.render.CARotation = rotation
+	in.render.Rotation = rotation
 	in.render.NewerRules = rules.NewerThan(bundleSecret.Annotations[bootstrapv1.KnownRulesAnnotation])
 
 	if err != nil || seen.owner.machine.Kind != machineconfig.KindMachinePool {

@@ -64,7 +64,7 @@ func (r *Reconciler) connect(ctx context.Context, cluster *clusterv1.Cluster, na
 	}
 
 	bundle, bundleErr := r.Peers.Secrets.Read(secret)
-	rotation, rotationErr := secrets.CARotationOf(secret)
+	rotation, rotationErr := secrets.RotationOf(secret)
 
 	if err := cmp.Or(bundleErr, rotationErr); err != nil {
 		return nil, err

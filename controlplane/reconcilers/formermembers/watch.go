@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/resetguard"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -63,7 +64,7 @@ func (r *Reconciler) newWatch(ctx context.Context, cluster *clusterv1.Cluster, t
 
 	w := &watch{client: r.Client, live: r.APIReader, recorder: r.Recorder, clock: r.Clock, cluster: cluster, tcp: tcp}
 	bundle, bundleErr := r.Secrets.Read(secret)
-	rotation, rotationErr := secrets.CARotationOf(secret)
+	rotation, rotationErr := secrets.RotationOf(secret)
 	w.machines, err = objects.Machines(ctx, r.Client, client.ObjectKeyFromObject(cluster))
 
 	if err := cmp.Or(bundleErr, rotationErr, err); err != nil {
@@ -232,7 +233,7 @@ func (w *watch) checkAPIServers(ctx context.Context, m former.Member) string {
 
 	for _, address := range m.Addresses {
 		server := net.JoinHostPort(address.Address, strconv.Itoa(constants.DefaultControlPlanePort))
-		isEndpoint := address.Address == w.cluster.Spec.ControlPlaneEndpoint.Host
+		isEndpoint := address.Address == apiendpoint.InUse(w.cluster).Host
 
 		if address.Type == clusterv1.MachineInternalIP && !isEndpoint && workload.Serves(ctx, "https://"+server, w.kubernetesCAs) == nil {
 			return secondCluster("%s runs an API server from before the restore at %s. Switch it off unless Ichor shuts it down, and repeat any write that reached it", m, server)

@@ -256,7 +256,7 @@ func (r observer) connect(ctx context.Context, seen *observation) (nodes, error)
 		return nil, nil //nolint:nilerr // The snapshot has this error already.
 	}
 
-	rotation, err := secrets.CARotationOf(seen.bundle)
+	rotation, err := secrets.RotationOf(seen.bundle)
 	if err != nil {
 		return nil, err
 	}

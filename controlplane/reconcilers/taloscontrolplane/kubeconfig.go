@@ -24,6 +24,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
@@ -32,7 +34,7 @@ var secretGVK = capicontroller.StructuredObject(corev1.SchemeGroupVersion, "Secr
 // ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, and
 // when the CA or endpoint changes.
 func (r maintainer) ensureKubeconfig(ctx context.Context, seen *observation) error {
-	endpoint := seen.cluster.Spec.ControlPlaneEndpoint
+	endpoint := apiendpoint.InUse(seen.cluster)
 	if !endpoint.IsValid() {
 		return nil
 	}
@@ -73,7 +75,7 @@ func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.S
 
 	// During a CA rotation, wait until the Secret matches the bundle's phase, or the kubeconfig would trust only one CA.
 	state := seen.caRotation()
-	if state.Outdates(seen.cluster.Name, found) || (state.Phase == secrets.CAAccept && bytes.Equal(found.Data[secret.TLSCrtDataName], state.Accepted)) {
+	if state.Outdates(seen.cluster.Name, found) || (state.Phase == phases.Accept && bytes.Equal(found.Data[secret.TLSCrtDataName], state.Accepted)) {
 		return nil, nil
 	}
 
@@ -81,9 +83,9 @@ func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.S
 }
 
 // caRotation returns the state of the CA rotation. It ignores a parse error, which CertificatesAvailable reports.
-func (o *observation) caRotation() (state secrets.CARotation) {
+func (o *observation) caRotation() (state secrets.Rotation) {
 	if o.bundle != nil {
-		state, _ = secrets.CARotationOf(o.bundle)
+		state, _ = secrets.RotationOf(o.bundle)
 	}
 
 	return state
@@ -174,7 +176,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	return nil
 }
 
-func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret, state secrets.CARotation) ([]byte, error) {
+func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret, state secrets.Rotation) ([]byte, error) {
 	certificate, err := certs.DecodeCertPEM(authority.Data[secret.TLSCrtDataName])
 	if err != nil || certificate == nil {
 		return nil, fmt.Errorf("secret %s: key %q: not a certificate", authority.Name, secret.TLSCrtDataName)
@@ -200,5 +202,5 @@ func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret, state s
 }
 
 func serverOf(cluster *clusterv1.Cluster) string {
-	return "https://" + cluster.Spec.ControlPlaneEndpoint.String()
+	return "https://" + apiendpoint.InUse(cluster).String()
 }

@@ -31,7 +31,7 @@ func TestDeletedKubeconfigGetsANewCertificate(t *testing.T) {
 
 	after := w.content()
 	w.Expect(after).NotTo(Equal(before))
-	w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, secrets.CARotation{}, time.Now())).To(BeEmpty())
+	w.Expect(clustersecrets.KubeconfigRenewalReason([]byte(after), w.cluster, w.ca, secrets.Rotation{}, time.Now())).To(BeEmpty())
 
 	version := w.secret().ResourceVersion
 	w.ensure()

@@ -55,13 +55,13 @@ func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ca := newCASecretAt(t, cluster, time.Now().Add(-age))
 
-			content, err := newKubeconfig(cluster, ca, secrets.CARotation{})
+			content, err := newKubeconfig(cluster, ca, secrets.Rotation{})
 			check.NoError(t, err)
 
 			for after, want := range map[time.Duration]string{
 				0: "", year/2 - 24*time.Hour: "", year/2 + 24*time.Hour: "its client certificate is past half its lifetime",
 			} {
-				check.EqualIn(t, "after "+after.String(), want, clustersecrets.KubeconfigRenewalReason(content, cluster, ca, secrets.CARotation{}, time.Now().Add(after)))
+				check.EqualIn(t, "after "+after.String(), want, clustersecrets.KubeconfigRenewalReason(content, cluster, ca, secrets.Rotation{}, time.Now().Add(after)))
 			}
 		})
 	}
@@ -77,10 +77,10 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 	}
 	ca, other := newCASecretAt(t, cluster, time.Now()), newCASecretAt(t, cluster, time.Now())
 
-	content, err := newKubeconfig(cluster, ca, secrets.CARotation{})
+	content, err := newKubeconfig(cluster, ca, secrets.Rotation{})
 	check.NoError(t, err)
 
-	foreign, err := newKubeconfig(cluster, other, secrets.CARotation{})
+	foreign, err := newKubeconfig(cluster, other, secrets.Rotation{})
 	check.NoError(t, err)
 
 	edited := func(change func(*api.Config)) []byte {
@@ -123,7 +123,7 @@ func TestKubeconfigIsStaleAtHalfLife(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			check.Equal(t, test.want, clustersecrets.KubeconfigRenewalReason(test.content, cluster, ca, secrets.CARotation{}, time.Now().Add(test.after)))
+			check.Equal(t, test.want, clustersecrets.KubeconfigRenewalReason(test.content, cluster, ca, secrets.Rotation{}, time.Now().Add(test.after)))
 		})
 	}
 }
@@ -166,7 +166,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 	labelled := map[string]string{clusterv1.ClusterNameLabel: "prod"}
 	before := metav1.OwnerReference{APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: "cp", UID: "before", Controller: new(true)}
 
-	content, err := newKubeconfig(cluster, ca, secrets.CARotation{})
+	content, err := newKubeconfig(cluster, ca, secrets.Rotation{})
 	check.NoError(t, err)
 
 	tests := map[string]struct {
@@ -228,7 +228,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 				t.Errorf("type %s, labels %v, %d keys", got.Type, got.Labels, len(got.Data))
 			}
 
-			check.Equal(t, "", clustersecrets.KubeconfigRenewalReason(got.Data["value"], cluster, ca, secrets.CARotation{}, time.Now()))
+			check.Equal(t, "", clustersecrets.KubeconfigRenewalReason(got.Data["value"], cluster, ca, secrets.Rotation{}, time.Now()))
 		})
 	}
 }

@@ -242,7 +242,7 @@ func (p prober) connectTo(ctx context.Context, s *scope, machines []talos.Machin
 	}
 
 	bundle, bundleErr := p.bundle(secret)
-	rotation, err := secrets.CARotationOf(secret)
+	rotation, err := secrets.RotationOf(secret)
 
 	if err := cmp.Or(bundleErr, err); err != nil {
 		return nil, err

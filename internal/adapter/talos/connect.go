@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -36,7 +37,7 @@ type Readers struct {
 
 // Connect returns a client for the nodes of a Cluster's Machines, with the routes and accepted CAs of its
 // TalosClusterConfig. It does not dial. The bundle and the rotation must come from one version of their Secret.
-func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
+func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.Rotation,
 	machines []Machine,
 ) (*Nodes, error) {
 	config, err := ClusterConfig(ctx, from.Objects, cluster)
@@ -44,7 +45,7 @@ func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Clu
 		return nil, err
 	}
 
-	reach := Reach{Endpoint: cluster.Spec.ControlPlaneEndpoint.Host}
+	reach := Reach{Endpoint: apiendpoint.InUse(cluster).Host}
 	credentials := Credentials{Bundle: bundle}
 
 	if config != nil {

@@ -38,6 +38,9 @@ type Service struct {
 	// run changes whenever the service stops or exits.
 	run string
 
+	// stopped is when it last did not run.
+	stopped time.Time
+
 	// ran is true if a process of the service has started in this boot. firstEvent is the oldest that Talos still has.
 	ran        bool
 	firstEvent time.Time
@@ -132,6 +135,7 @@ func serviceOf(info *machineapi.ServiceInfo) Service {
 
 		if state != serviceRunning {
 			s.run = event.GetTs().AsTime().String()
+			s.stopped = event.GetTs().AsTime()
 		}
 	}
 

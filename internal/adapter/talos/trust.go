@@ -7,33 +7,40 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
+	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 	secretsres "github.com/siderolabs/talos/pkg/machinery/resources/secrets"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // Trust reads, over new connections, which certificates each node trusts as the given CA, by Machine name.
-func (n *Nodes) Trust(ctx context.Context, ca secrets.CA) map[string]carotation.Trust {
+func (n *Nodes) Trust(ctx context.Context, ca secrets.Subject) map[string]rotation.Trust {
+	return readEach(n, func(name string) rotation.Trust { return n.trustOf(ctx, name, ca) })
+}
+
+// readEach queries all nodes, and returns the results by Machine name.
+func readEach[T any](n *Nodes, read func(machine string) T) map[string]T {
 	names := n.Machines()
-	results := make([]carotation.Trust, len(names))
+	results := make([]T, len(names))
 
 	var reads errgroup.Group
 
 	reads.SetLimit(maxConcurrentQueries)
 
 	for i, name := range names {
-		reads.Go(func() error { results[i] = n.trustOf(ctx, name, ca); return nil })
+		reads.Go(func() error { results[i] = read(name); return nil })
 	}
 
 	_ = reads.Wait() // errors are part of the results
 
-	all := make(map[string]carotation.Trust, len(names))
+	all := make(map[string]T, len(names))
 	for i, name := range names {
 		all[name] = results[i]
 	}
@@ -41,9 +48,44 @@ func (n *Nodes) Trust(ctx context.Context, ca secrets.CA) map[string]carotation.
 	return all
 }
 
+// KubeletStarts returns when each node's kubelet was last started, by its own clock. It is zero if that is unknown.
+func (n *Nodes) KubeletStarts(ctx context.Context) map[string]time.Time {
+	return readEach(n, func(machine string) (started time.Time) {
+		_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+			services, err := s.readServices(ctx)
+			if i := slices.IndexFunc(services, func(s Service) bool { return s.ID == "kubelet" && s.Running() }); i >= 0 {
+				started = services[i].stopped
+			}
+
+			return err
+		})
+
+		return started
+	})
+}
+
+// ProbeResult is that of a node's TCP probe. It is the zero value until the node has one.
+type ProbeResult struct {
+	Connects bool
+	Failure  string
+}
+
+// TCPProbes returns the result of each node's probe of an address.
+func (n *Nodes) TCPProbes(ctx context.Context, hostPort string) map[string]ProbeResult {
+	return readEach(n, func(machine string) (result ProbeResult) {
+		_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+			return read(ctx, s, network.NewProbeStatus(network.NamespaceName, "tcp:"+hostPort), func(r *network.ProbeStatus) {
+				result = ProbeResult{Connects: r.TypedSpec().Success, Failure: r.TypedSpec().LastError}
+			})
+		})
+
+		return result
+	})
+}
+
 // trustOf reads what one node trusts. It needs the admin role, because the resources also hold the node's keys.
-func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) carotation.Trust {
-	var trust carotation.Trust
+func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.Subject) rotation.Trust {
+	var trust rotation.Trust
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if ca == secrets.KubernetesCA {
@@ -53,7 +95,7 @@ func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) caro
 		return s.readTalosTrust(ctx, &trust)
 	})
 	if err != nil {
-		return carotation.Trust{Unreachable: Message(err)}
+		return rotation.Trust{Unreachable: Message(err)}
 	}
 
 	return trust
@@ -62,7 +104,7 @@ func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) caro
 // readTalosTrust reads the Talos CAs that a node's API accepts, and the issuer of its certificate. They may differ from
 // its config: a worker gets both from trustd on a control-plane node, and keeps the old ones until trustd responds.
 // Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go, which runs in every mode.
-func (s *session) readTalosTrust(ctx context.Context, trust *carotation.Trust) error {
+func (s *session) readTalosTrust(ctx context.Context, trust *rotation.Trust) error {
 	return read(ctx, s, secretsres.NewAPI(), func(r *secretsres.API) {
 		cas := joinCertificates(r.TypedSpec().AcceptedCAs)
 		trust.Accepted = secrets.Fingerprints(cas)
@@ -73,7 +115,7 @@ func (s *session) readTalosTrust(ctx context.Context, trust *carotation.Trust) e
 	})
 }
 
-func (s *session) readKubernetesTrust(ctx context.Context, trust *carotation.Trust) error {
+func (s *session) readKubernetesTrust(ctx context.Context, trust *rotation.Trust) error {
 	active, err := s.config(ctx, configres.ActiveID)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
@@ -30,22 +30,22 @@ const (
 )
 
 // SystemPods reads the CA that new pods in kube-system get, and the workloads there that Restart can roll out.
-func (a *APIServer) SystemPods(ctx context.Context) carotation.Pods {
+func (a *APIServer) SystemPods(ctx context.Context) rotation.Pods {
 	published, publishedErr := a.client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, rootCAConfigMap, metav1.GetOptions{})
 	sets, setsErr := bounded.List(ctx, a.client.AppsV1().DaemonSets(metav1.NamespaceSystem).List, metav1.ListOptions{})
 	deployments, deploymentsErr := bounded.List(ctx, a.client.AppsV1().Deployments(metav1.NamespaceSystem).List, metav1.ListOptions{})
 
 	// Without the ConfigMap, no pod can start with the old CA.
 	if err := cmp.Or(client.IgnoreNotFound(publishedErr), setsErr, deploymentsErr); err != nil {
-		return carotation.Pods{Unreadable: a.failed("read namespace "+metav1.NamespaceSystem, err).Error()}
+		return rotation.Pods{Unreadable: a.failed("read namespace "+metav1.NamespaceSystem, err).Error()}
 	}
 
-	pods := carotation.Pods{Published: secrets.Fingerprints([]byte(published.Data[corev1.ServiceAccountRootCAKey]))}
+	pods := rotation.Pods{Published: secrets.Fingerprints([]byte(published.Data[corev1.ServiceAccountRootCAKey]))}
 
 	add := func(kind, name string, template *corev1.PodTemplateSpec, state controller) {
 		replaced := state.observedGeneration >= state.generation && state.updated >= max(state.desired, state.created)
 
-		pods.System = append(pods.System, carotation.SystemWorkload{
+		pods.System = append(pods.System, rotation.SystemWorkload{
 			Workload:    nodeops.Workload{Kind: kind, Namespace: metav1.NamespaceSystem, Name: name},
 			HostNetwork: template.Spec.HostNetwork, Restarted: restartTime(template.Annotations), Complete: replaced && state.available >= state.desired,
 		})

@@ -54,6 +54,10 @@ func (s Shutdown) runningPods(ctx context.Context, selector string) ([]corev1.Po
 
 				return !onReadyNode || finished(&pod) || (selector == "" && len(claimsOf(&pod)) == 0)
 			})
+
+			for i := range page.Items {
+				markPinned(&page.Items[i])
+			}
 		}
 
 		return page, err
@@ -67,6 +71,16 @@ func (s Shutdown) runningPods(ctx context.Context, selector string) ([]corev1.Po
 	return list.Items, nil
 }
 
+// markPinned makes a pod whose template names its node tolerate a cordon, which it bypasses too. Only the managed fields
+// show that, and a list drops them. No manager owns the field if the scheduler has set it.
+func markPinned(pod *corev1.Pod) {
+	if slices.ContainsFunc(pod.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool {
+		return entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:nodeName"`)
+	}) {
+		pod.Spec.Tolerations = append(pod.Spec.Tolerations, corev1.Toleration{Operator: corev1.TolerationOpExists})
+	}
+}
+
 // stays reports whether a pod with a volume runs until its node shuts down: other pods need it to unmount, or it would
 // return at once, as a DaemonSet's does.
 func (s Shutdown) stays(ctx context.Context, pod *corev1.Pod) bool {
@@ -75,12 +89,7 @@ func (s Shutdown) stays(ctx context.Context, pod *corev1.Pod) bool {
 		return t.ToleratesTaint(logr.FromContextOrDiscard(ctx), cordon, false)
 	})
 
-	// No manager owns the field if the scheduler has set it.
-	namesItsNode := slices.ContainsFunc(pod.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool {
-		return entry.FieldsV1 != nil && strings.Contains(entry.FieldsV1.GetRawString(), `"f:nodeName"`)
-	})
-
-	return toleratesCordon || namesItsNode || ceph.Serves(pod) || (s.Manager != "" && pod.UID == s.Manager)
+	return toleratesCordon || ceph.Serves(pod) || (s.Manager != "" && pod.UID == s.Manager)
 }
 
 // StopWorkloads deletes the pods that use volumes, with their grace period. A PodDisruptionBudget limits only evictions.

@@ -62,7 +62,7 @@ func (k *Keeper) VerifyUnchanged(ctx context.Context, opened *corev1.Secret) err
 
 	same := func(key string) bool { return bytes.Equal(current.Data[key], opened.Data[key]) }
 
-	if current == nil || current.UID != opened.UID || !same(secrets.BundleKey) || !same(secrets.CARotationKey) || !same(secrets.EtcdCAKey) {
+	if current == nil || current.UID != opened.UID || !same(secrets.BundleKey) || !same(secrets.RotationKey) || !same(secrets.EtcdCAKey) {
 		return fmt.Errorf("secret %s: was deleted or replaced during the render; retrying", opened.Name)
 	}
 
@@ -84,7 +84,7 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 		return nil, invalid(fmt.Errorf("secret %s: %w; fix the bundle or restore it from a backup", secret.Name, err))
 	}
 
-	if _, err := secrets.CARotationOf(secret); err != nil {
+	if _, err := secrets.RotationOf(secret); err != nil {
 		return nil, invalid(err)
 	}
 
@@ -302,7 +302,7 @@ func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *cl
 			return err
 		}
 
-		rotation, err := secrets.CARotationOf(stored)
+		rotation, err := secrets.RotationOf(stored)
 		if err != nil {
 			return invalid(err)
 		}

@@ -19,26 +19,26 @@ import (
 
 const helmReleaseAnnotation = "meta.helm.sh/release-name"
 
-// AdvanceCARotation stores the next step of a CA rotation, or starts one. It returns a conflict error if
+// AdvanceRotation stores the next step of a CA rotation, or starts one. It returns a conflict error if
 // the bundle Secret has changed, so that a phase ends only for the state that the nodes were checked against.
-func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, step secrets.CAStep) (secrets.CARotation, error) {
-	next, err := secrets.AdvanceCARotation(secret, step, k.clock)
+func (k *Keeper) AdvanceRotation(ctx context.Context, secret *corev1.Secret, step secrets.Step) (secrets.Rotation, error) {
+	next, err := secrets.AdvanceRotation(secret, step, k.clock)
 	if err != nil {
-		return secrets.CARotation{}, err
+		return secrets.Rotation{}, err
 	}
 
 	switch err := k.client.Patch(ctx, next, objects.IfUnchanged(secret)); {
 	case apierrors.IsConflict(err):
-		return secrets.CARotation{}, err
+		return secrets.Rotation{}, err
 	case err != nil:
-		return secrets.CARotation{}, redactedWriteError(secret, "store the phase of the CA rotation", err)
+		return secrets.Rotation{}, redactedWriteError(secret, "store the phase of the CA rotation", err)
 	default:
-		return secrets.CARotationOf(next)
+		return secrets.RotationOf(next)
 	}
 }
 
 // TalosconfigIsDue reports whether the talosconfig Secret needs renewal. It is false for a user-managed one.
-func (k *Keeper) TalosconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
+func (k *Keeper) TalosconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.Rotation,
 ) (bool, error) {
 	secret, err := k.cached(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))
 	if secret == nil || err != nil {

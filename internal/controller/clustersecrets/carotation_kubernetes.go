@@ -5,6 +5,7 @@ package clustersecrets
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -16,14 +17,36 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// followKubernetesCA copies the bundle's Kubernetes CA into the Secret <cluster>-ca once a rotation has outdated that.
-func (k *Keeper) followKubernetesCA(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation) error {
-	stored, err := k.cached(ctx, keyOf(cluster, secret.Name(cluster.Name, secret.ClusterCA)))
-	if stored == nil || err != nil || !rotation.Outdates(cluster.Name, stored) {
-		return err
+// followRotation copies the bundle's values into each of its CA and key Secrets that a rotation has outdated.
+func (k *Keeper) followRotation(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.Rotation) error {
+	if len(rotation.Replaced) == 0 {
+		return nil
 	}
 
-	return k.replace(ctx, stored, secrets.ReplaceCA(stored, bundle.Certs.K8s), "store the new Kubernetes CA")
+	current, err := secrets.AuthoritySecrets(cluster, bundle)
+	if err != nil {
+		return invalid(err)
+	}
+
+	for _, wanted := range current {
+		stored, err := k.cached(ctx, keyOf(cluster, wanted.Name))
+		if err != nil {
+			return err
+		}
+
+		if stored == nil || !rotation.Outdates(cluster.Name, stored) || ptr.Deref(stored.Immutable, false) {
+			continue
+		}
+
+		next := stored.DeepCopy()
+		maps.Copy(next.Data, wanted.Data)
+
+		if err := k.replace(ctx, stored, next, "store the rotated value"); err != nil {
+			return err
+		}
+	}
+
+	return nil
 }
 
 // replace writes next in place of stored, or returns a conflict error if that has changed.
@@ -49,7 +72,7 @@ func kubernetesSecrets(ctx context.Context, read reader, cluster *clusterv1.Clus
 }
 
 // KubeconfigIsDue reports whether <cluster>-ca or the kubeconfig is missing or lags behind the rotation's phase.
-func (k *Keeper) KubeconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, rotation secrets.CARotation) (bool, error) {
+func (k *Keeper) KubeconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster, rotation secrets.Rotation) (bool, error) {
 	ca, kubeconfig, err := kubernetesSecrets(ctx, k.cached, cluster)
 	if kubeconfig == nil || err != nil {
 		return true, err
@@ -61,7 +84,8 @@ func (k *Keeper) KubeconfigIsDue(ctx context.Context, cluster *clusterv1.Cluster
 }
 
 // KubeconfigObstacle is like BundleObstacle, for the Secrets through which Ichor and Cluster API reach the Kubernetes API.
-func (k *Keeper) KubeconfigObstacle(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+// The CA Secret counts only if the rotation changes it.
+func (k *Keeper) KubeconfigObstacle(ctx context.Context, cluster *clusterv1.Cluster, changesCA bool) (string, error) {
 	ca, kubeconfig, err := kubernetesSecrets(ctx, k.read, cluster)
 	if kubeconfig == nil || err != nil {
 		return "", err
@@ -69,6 +93,10 @@ func (k *Keeper) KubeconfigObstacle(ctx context.Context, cluster *clusterv1.Clus
 
 	if kubeconfig.Type != clusterv1.ClusterSecretType || ptr.Deref(kubeconfig.Immutable, false) {
 		return fmt.Sprintf("Secret %s is user-managed or immutable, and would stop working; delete it, so that Ichor generates its own", kubeconfig.Name), nil
+	}
+
+	if !changesCA {
+		return "", nil
 	}
 
 	return overwriteObstacle(ca, corev1.TLSCertKey, "remove the Secret from that tool's manifests"), nil

@@ -24,7 +24,7 @@ func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
 	d := settled(t)
 
 	for _, trusted := range []int{2, 2, 1, 1} {
-		d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{Request: "1"})).Error().NotTo(HaveOccurred())
+		d.Expect(d.keeper.AdvanceRotation(t.Context(), d.secret("c-talos"), secrets.Requesting(secrets.TalosCA, "1"))).Error().NotTo(HaveOccurred())
 		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
 		bundle, err := d.keeper.Read(d.secret("c-talos"))
@@ -47,11 +47,11 @@ func TestSourceBundleWithAReplacedCAIsNoMismatch(t *testing.T) {
 	source, err := d.keeper.Read(d.bundle())
 	d.Expect(err).NotTo(HaveOccurred())
 
-	var rotation secrets.CARotation
+	var rotation secrets.Rotation
 
-	for ca, steps := range map[secrets.CA]int{secrets.TalosCA: 4, secrets.KubernetesCA: 5} {
+	for ca, steps := range map[secrets.Subject]int{secrets.TalosCA: 4, secrets.KubernetesCA: 5} {
 		for range steps {
-			rotation, err = d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{CA: ca, Request: "1"})
+			rotation, err = d.keeper.AdvanceRotation(t.Context(), d.secret("c-talos"), secrets.Requesting(ca, "1"))
 			d.Expect(err).NotTo(HaveOccurred())
 		}
 	}
@@ -59,7 +59,7 @@ func TestSourceBundleWithAReplacedCAIsNoMismatch(t *testing.T) {
 	rotated, err := d.keeper.Read(d.secret("c-talos"))
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(rotation.CheckSameBundle(rotated, "source", source)).To(Succeed())
-	d.Expect(secrets.CARotation{}.CheckSameBundle(rotated, "source", source)).NotTo(Succeed())
+	d.Expect(secrets.Rotation{}.CheckSameBundle(rotated, "source", source)).NotTo(Succeed())
 }
 
 // Two steps are taken from the same version of the bundle's Secret, as with a stale cache. The second must conflict, or
@@ -70,9 +70,9 @@ func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
 
 	stale := d.secret("c-talos")
 
-	d.Expect(d.keeper.AdvanceCARotation(t.Context(), stale, secrets.CAStep{Request: "1"})).Error().NotTo(HaveOccurred())
+	d.Expect(d.keeper.AdvanceRotation(t.Context(), stale, secrets.Requesting(secrets.TalosCA, "1"))).Error().NotTo(HaveOccurred())
 
-	_, err := d.keeper.AdvanceCARotation(t.Context(), stale, secrets.CAStep{Request: "1"})
+	_, err := d.keeper.AdvanceRotation(t.Context(), stale, secrets.Requesting(secrets.TalosCA, "1"))
 	d.Expect(err).To(Satisfy(apierrors.IsConflict))
 }
 
@@ -80,10 +80,10 @@ func TestCARotationDoesNotAdvanceFromAStaleSecret(t *testing.T) {
 // (keep) must fail with an error for the user that names the Secret and the key.
 func TestDamagedCARotationStateIsAFault(t *testing.T) {
 	d := newKeeperFixture(t, nil)
-	d.bundle(func(secret *corev1.Secret) { secret.Data[secrets.CARotationKey] = []byte(`{"phase":"Accept"}`) })
+	d.bundle(func(secret *corev1.Secret) { secret.Data[secrets.RotationKey] = []byte(`{"phase":"Accept"}`) })
 
 	_, err := d.keep()
-	d.fault(err, bootstrapv1.SecretsBundleInvalidReason, "c-talos", secrets.CARotationKey)
+	d.fault(err, bootstrapv1.SecretsBundleInvalidReason, "c-talos", secrets.RotationKey)
 }
 
 // A rotation edits the bundle's Secret. It must not start if that Secret is immutable, or if another tool manages it
@@ -133,7 +133,7 @@ func TestCASecretFollowsAKubernetesCARotationAndTheTalosconfigStays(t *testing.T
 	old, talosconfig := d.secret("c-ca").Data, d.secret("c-talosconfig").Data
 
 	for range 5 {
-		d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"})).Error().NotTo(HaveOccurred())
+		d.Expect(d.keeper.AdvanceRotation(t.Context(), d.secret("c-talos"), secrets.Requesting(secrets.KubernetesCA, "1"))).Error().NotTo(HaveOccurred())
 		d.Expect(d.keeper.State(t.Context(), clusterC())).To(HaveField("Fault", BeNil()))
 		d.Expect(d.keep()).Error().NotTo(HaveOccurred())
 
@@ -153,7 +153,7 @@ func TestKubernetesCARotationRejectsAUserManagedKubeconfig(t *testing.T) {
 	own := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: clusterC().Namespace, Name: "c-kubeconfig"}}
 
 	d.Expect(d.keeper.client.Create(t.Context(), own)).To(Succeed())
-	d.Expect(d.keeper.KubeconfigObstacle(t.Context(), clusterC())).To(ContainSubstring("Secret c-kubeconfig is user-managed"))
+	d.Expect(d.keeper.KubeconfigObstacle(t.Context(), clusterC(), true)).To(ContainSubstring("Secret c-kubeconfig is user-managed"))
 }
 
 // Earlier releases could rotate only the Talos CA, so their records name no CA. Such a rotation in its last phase must
@@ -161,12 +161,12 @@ func TestKubernetesCARotationRejectsAUserManagedKubeconfig(t *testing.T) {
 func TestReleasedRotationRecordContinuesWithTheTalosCA(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle(func(secret *corev1.Secret) {
-		secret.Data[secrets.CARotationKey] = []byte(`{"request":"1","phase":"Drop","new":"b","replaced":["a"]}`)
+		secret.Data[secrets.RotationKey] = []byte(`{"request":"1","phase":"Drop","new":"b","replaced":["a"]}`)
 	})
 
-	d.Expect(d.keeper.AdvanceCARotation(t.Context(), d.secret("c-talos"), secrets.CAStep{})).Error().NotTo(HaveOccurred())
+	d.Expect(d.keeper.AdvanceRotation(t.Context(), d.secret("c-talos"), secrets.Step{})).Error().NotTo(HaveOccurred())
 	d.Expect(d.secret("c-talos").Annotations).To(HaveKeyWithValue("controlplane.ichor.maesh.dev/rotated-talos-ca", "1"))
-	d.Expect(d.secret("c-talos").Data[secrets.CARotationKey]).To(MatchJSON(`{"request":"1","new":"b","replaced":["a"]}`))
+	d.Expect(d.secret("c-talos").Data[secrets.RotationKey]).To(MatchJSON(`{"request":"1","new":"b","replaced":["a"]}`))
 }
 
 // Earlier releases rotated to a Kubernetes CA derived from the current CA and the key of up's state, and those

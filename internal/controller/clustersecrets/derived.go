@@ -89,7 +89,7 @@ func (k *Keeper) checkMatchesBundle(cluster *clusterv1.Cluster, bundle *secrets.
 	}
 
 	err := k.verifyOnce(proof{bundle: inputs.ContentVersion(bundleSecret), object: inputs.ContentVersion(secret)}, func() error {
-		rotation, err := secrets.CARotationOf(bundleSecret)
+		rotation, err := secrets.RotationOf(bundleSecret)
 		if err != nil {
 			return err
 		}

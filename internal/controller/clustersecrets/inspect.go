@@ -48,7 +48,7 @@ func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, bu
 }
 
 // Read decodes a Secret returned by Find. Unlike CheckCached, it does not verify the derived Secrets. A Talos client
-// also needs secrets.CARotationOf, whose error Read reports as a *FaultError.
+// also needs secrets.RotationOf, whose error Read reports as a *FaultError.
 func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
 	// Bundle requirements are the same for every contract.
 	return k.decode(secret, version.Newest())

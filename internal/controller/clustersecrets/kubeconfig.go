@@ -15,11 +15,12 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
 // KubeconfigRenewalReason returns the reason to renew a kubeconfig, or "".
-func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, rotation secrets.CARotation, now time.Time) string {
+func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, rotation secrets.Rotation, now time.Time) string {
 	config, err := restconfig.Parse(content)
 	if err != nil {
 		return "it cannot be read"
@@ -30,7 +31,7 @@ func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authori
 	switch {
 	case !ok:
 		return "it has no entry for the cluster"
-	case found.Server != "https://"+cluster.Spec.ControlPlaneEndpoint.String():
+	case found.Server != "https://"+apiendpoint.InUse(cluster).String():
 		return "the endpoint has changed"
 	case !sameCertificate(found.CertificateAuthorityData, authority.Data[secret.TLSCrtDataName]):
 		return "the certificate authority has changed"

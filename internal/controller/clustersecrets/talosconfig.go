@@ -16,6 +16,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/talos/nodeaddress"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
@@ -52,12 +53,12 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 		return time.Time{}, err
 	}
 
-	rotation, err := secrets.CARotationOf(secret)
+	rotation, err := secrets.RotationOf(secret)
 	if err != nil {
 		return time.Time{}, invalid(err)
 	}
 
-	if err := k.followKubernetesCA(ctx, cluster, bundle, rotation); err != nil {
+	if err := k.followRotation(ctx, cluster, bundle, rotation); err != nil {
 		return time.Time{}, err
 	}
 
@@ -65,7 +66,7 @@ func (k *Keeper) Keep(ctx context.Context, cluster *clusterv1.Cluster) (next tim
 }
 
 // renew reissues the talosconfig if needed and updates its endpoints. It returns when the next renewal is due.
-func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation, secret *corev1.Secret,
+func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.Rotation, secret *corev1.Secret,
 ) (time.Time, error) {
 	now := k.clock.Now()
 	review := rotation.ReviewTalosconfig(secret, cluster.Name, bundle, now)
@@ -106,7 +107,7 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 }
 
 // reissue puts a new client certificate into the talosconfig.
-func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation, secret *corev1.Secret, because string,
+func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.Rotation, secret *corev1.Secret, because string,
 ) error {
 	if ptr.Deref(secret.Immutable, false) {
 		return mismatch(fmt.Errorf("secret %s: key %q: %s, but the Secret is immutable: delete it to regenerate it",
@@ -141,7 +142,7 @@ func (k *Keeper) setEndpoints(ctx context.Context, cluster *clusterv1.Cluster, s
 		return false, err
 	}
 
-	reach := nodeaddress.Selector{Endpoint: cluster.Spec.ControlPlaneEndpoint.Host}
+	reach := nodeaddress.Selector{Endpoint: apiendpoint.InUse(cluster).Host}
 	if config != nil {
 		reach.API = config.Spec.TalosAPI
 	}

@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
@@ -67,6 +68,7 @@ type clusterFacts struct {
 	Name     string
 	Endpoint clusterv1.APIEndpoint
 	Network  clusterv1.ClusterNetwork
+	Move     apiendpoint.Overlap `json:",omitzero"`
 }
 
 type objectFacts struct {
@@ -90,7 +92,7 @@ func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version,
 // facts collects the versions of all cached inputs. Selection errors become part of the result, and do not fail it.
 func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	state := facts{
-		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, seen.Cluster.Spec.ControlPlaneEndpoint, seen.Cluster.Spec.ClusterNetwork},
+		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, apiendpoint.InUse(seen.Cluster), seen.Cluster.Spec.ClusterNetwork, apiendpoint.Of(seen.Cluster).Overlap()},
 		Machine: seen.Machine,
 	}
 

@@ -136,6 +136,9 @@ type Node struct {
 	// GivenUp are the volumes that the user allows to be erased.
 	GivenUp volumes.Known
 
+	// Rotating are the fields of the running rotation or move of the endpoint.
+	Rotating Fields
+
 	// Disks reads the node's disks. It may be nil, or return nil.
 	Disks func() []volumes.Disk
 }

@@ -119,9 +119,10 @@ func (c Changes) Images(desired Config) map[Component]string {
 // extra manifests are applied only when they change. Source: Talos' k8s.ManifestController.
 var manifests = []struct{ ids, settings []string }{
 	{ids: []string{
-		"01-csr-node-bootstrap", "01-csr-approver-role-binding", "01-csr-renewal-role-binding", "11-kube-config-in-cluster",
+		"01-csr-node-bootstrap", "01-csr-approver-role-binding", "01-csr-renewal-role-binding",
 		"11-talos-node-rbac-template", "13-talos-service-account-crd",
 	}},
+	{[]string{"11-kube-config-in-cluster"}, []string{"/cluster/controlPlane/endpoint", "KubeClusterConfig/endpoint"}},
 	{[]string{"05-flannel"}, []string{"/cluster/network/cni/flannel", "KubeFlannelCNIConfig"}},
 	{[]string{"10-kube-proxy"}, []string{"/cluster/proxy", "KubeProxyConfig"}},
 	{[]string{"11-core-dns", "11-core-dns-svc"}, []string{"/cluster/coreDNS", "KubeCoreDNSConfig"}},

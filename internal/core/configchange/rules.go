@@ -30,6 +30,7 @@ type rule struct {
 const (
 	fixedAtInstall  = "cannot be changed on a running node; revert the change or replace the Machine"
 	clusterIdentity = "is part of the cluster's identity and cannot be changed on a running node; revert the change"
+	onlyInMove      = "changes only in a move of the endpoint, which needs all control-plane nodes to have the same one"
 	noKeySurvives   = "keeps no key that opens the volume today; restore the old key, add the new key in another slot, wait for the reboot, then remove the old key"
 	keyNotEnrolled  = "removes the key that opened the volume, and Talos failed to enroll another; restore the key, and see the error in the node's VolumeStatus"
 	ignoredByUKI    = "has no effect on a node that boots a UKI; move the arguments to the schematic"
@@ -73,8 +74,8 @@ var identityRules = []rule{
 	}},
 	// A worker has only the certificate of the Kubernetes CA, as an accepted one.
 	{effect: Impossible, obstacle: clusterIdentity, at: []string{"KubeAPIServerCAConfig/acceptedCAs"}, when: (*comparison).replacesAllCAs},
+	{effect: Impossible, obstacle: onlyInMove, at: []string{"/cluster/controlPlane/endpoint", "KubeClusterConfig/endpoint"}},
 	{effect: Impossible, obstacle: fixedAtInstall, at: []string{
-		"/cluster/controlPlane/endpoint", "KubeClusterConfig/endpoint",
 		"/cluster/network/podSubnets", "/cluster/network/serviceSubnets", "/cluster/network/dnsDomain",
 		"KubeNetworkConfig/podSubnets", "KubeNetworkConfig/serviceSubnets", "KubeNetworkConfig/dnsDomain",
 		// The Node's role and name.
@@ -196,9 +197,15 @@ var kubernetesRules = []rule{
 // ruleFor returns the first rule that applies. An unknown kind or field gets a reboot, which applies any change.
 func (c *comparison) ruleFor(change Change) rule {
 	for _, r := range rules {
-		if change.under(r.at...) && (r.when == nil || r.when(c, change)) {
-			return r
+		if !change.under(r.at...) || (r.when != nil && !r.when(c, change)) {
+			continue
 		}
+
+		if i := c.node.Rotating.index(change); i >= 0 && r.effect == Impossible && c.node.Rotating[i].Effect != Impossible {
+			return rule{effect: c.node.Rotating[i].Effect}
+		}
+
+		return r
 	}
 
 	return rule{effect: Reboot}

@@ -57,6 +57,9 @@ const (
 	// ServedElsewhere declares that the API server that has responded at an endpoint is permanently gone.
 	ServedElsewhere Kind = "served-elsewhere"
 
+	// DropEndpoint ends the move of the control-plane endpoint, after which the old one no longer works.
+	DropEndpoint Kind = "drop-endpoint"
+
 	// CancelRestore ends an unfinished etcd restore at the step that it has reached.
 	CancelRestore Kind = "cancel-restore"
 )

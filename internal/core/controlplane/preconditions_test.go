@@ -104,7 +104,7 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 			"One machine at a time.":                                                {{change: deletedUpTo(cp01, deletionStarted), blocksWith: controlplanev1.PlanMachineDeletingReason}},
 			"An in-place operation already disrupts one node.":                      {{change: rebooting(cp02), blocksWith: controlplanev1.PlanOperationRunningReason}},
 			"A node that the user repairs is expected back.": {
-				{change: onMachines(func(m *controlplane.Machine) { m.InMaintenance = true })(cp01), blocksWith: controlplanev1.InMaintenanceReason},
+				{change: onMachines(func(m *controlplane.Machine) { m.InMaintenance = true })(cp01, cp02, cp03, cp04, cp05), blocksWith: controlplanev1.InMaintenanceReason},
 			},
 			"A Machine is deleted only if its replacement can be created.": {
 				{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason},

@@ -20,6 +20,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
@@ -264,7 +265,7 @@ func (c *converter) baseInput(provider machineryconfig.Provider, legacy *source,
 		whole.Endpoint = cluster.ClusterEndpoint().String()
 	}
 
-	if whole.Endpoint != "" && whole.Endpoint != machineconfig.EndpointURL(c.out.Cluster.Spec.ControlPlaneEndpoint) {
+	if whole.Endpoint != "" && whole.Endpoint != apiendpoint.URL(c.out.Cluster.Spec.ControlPlaneEndpoint) {
 		c.note(place, "the endpoint is also the issuer of service account tokens: to keep its spelling, set spec.identity.endpoint of the "+
 			"TalosClusterConfig to %q", whole.Endpoint)
 	}

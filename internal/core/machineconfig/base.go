@@ -74,7 +74,11 @@ func Base(in *Input) (machineryconfig.Provider, error) {
 		return nil, err
 	}
 
-	return replaceKeyDocuments(in, provider)
+	if provider, err = replaceKeyDocuments(in, provider); err != nil {
+		return nil, err
+	}
+
+	return overlapOf(in).addTo(provider, in)
 }
 
 // acceptCAs adds the user's accepted CAs and that of a rotation to the base config. No later layer may change them.
@@ -86,11 +90,11 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: []byte(certificate)})
 	}
 
-	if certificate := in.CARotation.AcceptedFor(secrets.TalosCA); len(certificate) > 0 {
+	if certificate := in.Rotation.AcceptedFor(secrets.TalosCA); len(certificate) > 0 {
 		config.MachineConfig.MachineAcceptedCAs = append(config.MachineConfig.MachineAcceptedCAs, &x509.PEMEncodedCertificate{Crt: certificate})
 	}
 
-	if certificate := in.CARotation.AcceptedFor(secrets.KubernetesCA); len(certificate) > 0 {
+	if certificate := in.Rotation.AcceptedFor(secrets.KubernetesCA); len(certificate) > 0 {
 		accepted.kubernetes = append(slices.Clone(accepted.kubernetes), string(certificate))
 	}
 
@@ -193,18 +197,6 @@ func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 		return nil
 	}
 
-	entry := func(cipher, name, secret string) map[string]any {
-		return map[string]any{cipher: map[string]any{"keys": []any{map[string]any{"name": name, "secret": secret}}}}
-	}
-
-	// Keep the key names and order of the legacy layout, because the API server uses them to find a key.
-	var providers []any
-	if secretbox := in.Bundle.Secrets.SecretboxEncryptionSecret; secretbox != "" {
-		providers = append(providers, entry("secretbox", "key2", secretbox))
-	}
-
-	providers = append(providers, entry("aescbc", "key1", key))
-
 	resources, ok := document.Config.Object["resources"].([]any)
 	if !ok || len(resources) != 1 {
 		return clusterError(in, "", errors.New("the generated KubeEtcdEncryptionConfig does not have exactly one resources entry"))
@@ -215,7 +207,21 @@ func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 		return clusterError(in, "", errors.New("the generated KubeEtcdEncryptionConfig has an unexpected format"))
 	}
 
-	resource["providers"] = providers
+	resource["providers"] = encryptionProviders(secrets.EncryptionKey.In(in.Bundle))
 
 	return nil
+}
+
+// encryptionProviders keeps the key names and order of the legacy layout, because the API server uses them to find a key.
+func encryptionProviders(key secrets.Value) (providers []any) {
+	add := func(cipher, name, secret string) {
+		if secret != "" {
+			providers = append(providers, map[string]any{cipher: map[string]any{"keys": []any{map[string]any{"name": name, "secret": secret}}}})
+		}
+	}
+
+	add("secretbox", "key2", string(key.Key))
+	add("aescbc", "key1", key.AESCBC)
+
+	return providers
 }

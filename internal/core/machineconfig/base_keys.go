@@ -75,8 +75,8 @@ func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machinerycon
 		switch typed := document.(type) {
 		case *k8s.KubeEtcdEncryptionConfigV1Alpha1:
 			hasBundleKey = strings.Contains(supplied.text, cmp.Or(in.Bundle.Secrets.SecretboxEncryptionSecret, in.Bundle.Secrets.AESCBCEncryptionSecret))
-			legacy.ClusterSecretboxEncryptionSecret = ""
-			legacy.ClusterAESCBCEncryptionSecret = ""
+
+			clearEncryption(legacy)
 		case *k8s.KubeServiceAccountConfigV1Alpha1:
 			hasBundleKey = bytes.Equal(bytes.TrimSpace(typed.IssuingKey().Key), bytes.TrimSpace(in.Bundle.Certs.K8sServiceAccount.Key))
 			legacy.ClusterServiceAccount = nil

@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
@@ -52,7 +53,7 @@ func (r *render) check(merged *merge.Config) error {
 	r.machine = rules.Machine{
 		Talos: talos, Contract: r.in.Contract, KubernetesVersion: r.in.Machine.KubernetesVersion, ControlPlane: r.in.Machine.ControlPlane,
 		Platform: r.platform(), Base: r.provider.Documents(), Policy: rules.Policy{Strict: r.in.Strict},
-		Endpoint: r.in.Cluster.Spec.ControlPlaneEndpoint, Running: r.in.runningDocuments(), FirstInstall: r.in.FirstInstall,
+		Endpoint: apiendpoint.InUse(r.in.Cluster), Running: r.in.runningDocuments(), FirstInstall: r.in.FirstInstall,
 		Proposed: r.in.Proposed, Descriptive: r.in.Descriptive, HadVIP: r.hadVIP, ControlPlanes: sync.OnceValue(r.otherControlPlanes),
 		SoleControlPlane: soleControlPlane(r.in.Cluster), SoleMachine: soleMachine(r.in.Cluster),
 		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents, TalosAssumed: r.talosVersion() == "",

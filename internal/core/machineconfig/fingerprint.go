@@ -17,6 +17,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
@@ -69,6 +70,7 @@ type inputFacts struct {
 	AcceptedCAs    [][]string                          `json:"acceptedCAs,omitempty"`
 	KeyDocuments   string                              `json:"keyDocuments,omitempty"`
 	RotationCA     []byte                              `json:"rotationCA,omitempty"`
+	Overlap        overlap                             `json:"overlap,omitzero"`
 	Bundle         bundleFacts                         `json:"bundle"`
 	ReferencedKeys []keyFacts                          `json:"referencedKeys,omitempty"`
 }
@@ -116,14 +118,15 @@ func inputFactsOf(in *Input) (inputFacts, error) {
 	facts := inputFacts{
 		Contract:     in.Contract.String(),
 		ClusterName:  in.Cluster.Name,
-		Endpoint:     in.Cluster.Spec.ControlPlaneEndpoint,
+		Endpoint:     apiendpoint.InUse(in.Cluster),
 		Network:      in.Cluster.Spec.ClusterNetwork,
 		Machine:      machineFacts(in.Machine),
 		TalosConfig:  in.TalosConfig.Spec,
 		Registries:   in.Credentials.registryFacts(),
 		AcceptedCAs:  in.Credentials.acceptedCAs.fingerprinted(),
 		KeyDocuments: in.Credentials.keyDocuments.text,
-		RotationCA:   in.CARotation.Accepted,
+		RotationCA:   in.Rotation.Accepted,
+		Overlap:      overlapOf(in),
 		Bundle:       bundleFactsOf(in.Bundle),
 	}
 

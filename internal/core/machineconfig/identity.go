@@ -6,20 +6,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
-	"strconv"
-	"strings"
-
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 )
-
-// EndpointURL returns the default spelling of a control-plane endpoint.
-func EndpointURL(endpoint clusterv1.APIEndpoint) string {
-	return "https://" + net.JoinHostPort(strings.Trim(endpoint.Host, "[]"), strconv.Itoa(int(endpoint.Port)))
-}
 
 // identityOf returns the cluster's name and endpoint URL as its machine configs have them.
 func identityOf(in *Input) (bootstrapv1.ClusterIdentity, error) {
@@ -33,22 +23,17 @@ func identityOf(in *Input) (bootstrapv1.ClusterIdentity, error) {
 		explicit = in.ClusterConfig.Spec.Identity
 	}
 
-	standard := EndpointURL(endpoint)
+	standard := apiendpoint.URL(endpoint)
 
-	if explicit.Endpoint != "" && withPort(explicit.Endpoint) != standard {
+	if explicit.Endpoint != "" && !apiendpoint.Spells(explicit.Endpoint, endpoint) {
 		return explicit, renderError(clusterConfigSource(LayerBase, in.ClusterConfig, "spec.identity.endpoint"), "",
 			fmt.Errorf("is not a spelling of %s, the control-plane endpoint of Cluster %s: correct or remove it", standard, in.Cluster.Name))
 	}
 
-	return bootstrapv1.ClusterIdentity{Name: cmp.Or(explicit.Name, in.Cluster.Name), Endpoint: cmp.Or(explicit.Endpoint, standard)}, nil
-}
-
-// withPort returns a URL in the form of EndpointURL, or "" if it is invalid.
-func withPort(endpoint string) string {
-	parsed, err := url.Parse(endpoint)
-	if err != nil {
-		return ""
+	identity := bootstrapv1.ClusterIdentity{Name: cmp.Or(explicit.Name, in.Cluster.Name), Endpoint: cmp.Or(explicit.Endpoint, standard)}
+	if record := apiendpoint.Of(in.Cluster); record.Running() || record.Differs(endpoint) {
+		identity.Endpoint = record.InUse
 	}
 
-	return parsed.Scheme + "://" + net.JoinHostPort(parsed.Hostname(), cmp.Or(parsed.Port(), "443"))
+	return identity, nil
 }

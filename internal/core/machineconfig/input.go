@@ -30,8 +30,8 @@ type Input struct {
 	// PlaceholderBundle is true if Bundle is not the cluster's own, so that other inputs cannot be checked against it.
 	PlaceholderBundle bool
 
-	// CARotation is the state of the rotation of one of the bundle's CAs. It is never printed.
-	CARotation secrets.CARotation
+	// Rotation is the state of the rotation of one of the bundle's CAs. It is never printed.
+	Rotation secrets.Rotation
 
 	// Contract is the config format to render; see SelectContract.
 	Contract version.Contract

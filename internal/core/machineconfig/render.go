@@ -13,6 +13,7 @@ import (
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
@@ -367,7 +368,7 @@ func (r *render) mergeOnce() (*merge.Config, *Provenance, error) {
 			return nil, nil, editError(each.source, err)
 		}
 
-		r.hadVIP = r.hadVIP || (r.in.Machine.ControlPlane && rules.HoldsVIP(merged.Documents(), r.in.Cluster.Spec.ControlPlaneEndpoint))
+		r.hadVIP = r.hadVIP || (r.in.Machine.ControlPlane && rules.HoldsVIP(merged.Documents(), apiendpoint.InUse(r.in.Cluster)))
 	}
 
 	if err := r.settle(merged); err != nil {

@@ -89,6 +89,13 @@ type Assessment struct {
 	// InSync is true if the node runs the desired config. Drifted is true if it runs neither that nor the last applied one.
 	InSync, Drifted bool
 
+	// Endpoint is the URL in the running config, and KubeSpan is true if that enables it.
+	Endpoint string
+	KubeSpan bool
+
+	// InContainer is true if the node cannot reboot for that reason.
+	InContainer bool
+
 	// TakenBack is true if a failed change was reverted as far as possible. Irreversible names what remains.
 	TakenBack    bool
 	Irreversible string

@@ -28,6 +28,8 @@ func causeOf(work *Work, state *State, c *Circumstances) string {
 		return prose.WithCause("the take-back of a failed change", state.Failure.Message)
 	case work.Purpose == PurposeRotateCA:
 		return "a CA rotation"
+	case work.Purpose == PurposeRotate:
+		return "a rotation of secrets, or a move of the endpoint"
 	case c.Assessment.Drifted:
 		return "drift: the node ran a config that Ichor had not applied"
 	default:

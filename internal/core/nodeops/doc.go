@@ -10,7 +10,7 @@
 //   - rolloutwatch decides whether a config rollout is taken back.
 //   - schedule decides which Machines start now, and reports the plan.
 //   - steps advances one running operation.
-//   - carotation advances a rotation of the Talos CA.
+//   - rotation advances a rotation of secrets, or a move of the endpoint.
 //
 // They use the verdicts of health and safety. All are pure. The reconcilers, the adapters and the CLI import them.
 package nodeops

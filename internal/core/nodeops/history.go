@@ -58,6 +58,9 @@ type History struct {
 	// Trial is the last config change that the node got.
 	Trial Trial `json:"trial,omitzero"`
 
+	// JoinToken is that of the last Work that has given the node a new one.
+	JoinToken string `json:"joinToken,omitempty"`
+
 	// ConfigChangedAt is when the last operation ended that may have closed a gate by changing the config.
 	ConfigChangedAt time.Time `json:"changed,omitzero"`
 

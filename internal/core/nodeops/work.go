@@ -87,6 +87,9 @@ const (
 	// PurposeRotateCA only brings the CAs to the phase of a rotation. It has no Trial either.
 	PurposeRotateCA
 
+	// PurposeRotate does that for the other secrets, or for the endpoint.
+	PurposeRotate
+
 	// PurposeRevert applies a desired config that only puts back earlier values, as after a patch is deleted.
 	PurposeRevert
 
@@ -126,6 +129,9 @@ type Work struct {
 	// Impact and Purpose are stored as flags. See MarshalJSON.
 	Impact  Impact  `json:"-"`
 	Purpose Purpose `json:"-"`
+
+	// JoinToken identifies the rotation whose join token the work gives the node.
+	JoinToken string `json:"joinToken,omitempty"`
 
 	// PowersOff is true for a maintenance that shuts the node down.
 	PowersOff bool `json:"powersOff,omitempty"`
@@ -207,6 +213,9 @@ func (w Work) UpgradedImages() map[string]string {
 
 // Reboots reports whether the work reboots the node. A maintenance counts, because it drains and may stop the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
+
+// Rotates reports whether the work is a phase of a rotation, or of a move of the endpoint.
+func (w Work) Rotates() bool { return w.Purpose == PurposeRotateCA || w.Purpose == PurposeRotate }
 
 // RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Those of the Talos CA are light.
 func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }

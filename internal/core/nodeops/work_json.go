@@ -20,6 +20,7 @@ type storedWork struct {
 	TakesBack     bool `json:"takesBack,omitempty"`
 	Urgent        bool `json:"urgent,omitempty"`
 	RotatesCA     bool `json:"rotatesCA,omitempty"`
+	Rotation      bool `json:"rotation,omitempty"`
 	InstallerOnly bool `json:"installerOnly,omitempty"`
 }
 
@@ -29,7 +30,7 @@ func (w Work) MarshalJSON() ([]byte, error) {
 		workFields: workFields(w),
 		Reboot:     w.Reboots(), Try: w.Impact == ImpactNetwork, Light: w.Light(), Legacy: w.Impact == ImpactLegacyUpgrade,
 		Returns: w.Reverts(), TakesBack: w.TakesBack(), Urgent: w.Urgent(),
-		RotatesCA: w.Purpose == PurposeRotateCA, InstallerOnly: w.Purpose == PurposeInstallerImage,
+		RotatesCA: w.Purpose == PurposeRotateCA, Rotation: w.Purpose == PurposeRotate, InstallerOnly: w.Purpose == PurposeInstallerImage,
 	})
 }
 
@@ -60,6 +61,8 @@ func (w *Work) UnmarshalJSON(data []byte) error {
 		w.Purpose = PurposeRevert
 	case stored.RotatesCA:
 		w.Purpose = PurposeRotateCA
+	case stored.Rotation:
+		w.Purpose = PurposeRotate
 	case stored.InstallerOnly:
 		w.Purpose = PurposeInstallerImage
 	}

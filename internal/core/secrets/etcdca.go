@@ -25,8 +25,8 @@ import (
 // applies an older bundle leaves this key alone.
 const EtcdCAKey = "etcd-ca"
 
-// EtcdCA is the certificate and key of an etcd CA.
-type EtcdCA = x509.PEMEncodedCertificateAndKey
+// EtcdPair is the certificate and key of an etcd CA.
+type EtcdPair = x509.PEMEncodedCertificateAndKey
 
 // storedEtcdCA is the content of EtcdCAKey.
 type storedEtcdCA struct {
@@ -38,12 +38,12 @@ type storedEtcdCA struct {
 func EtcdCAName(cluster string) string { return cluster + etcdCASuffix }
 
 // EtcdCAIn returns the CA in the Secret EtcdCAName, or nil if object is nil.
-func EtcdCAIn(object *corev1.Secret) *EtcdCA {
+func EtcdCAIn(object *corev1.Secret) *EtcdPair {
 	if object == nil {
 		return nil
 	}
 
-	return &EtcdCA{Crt: object.Data[corev1.TLSCertKey], Key: object.Data[corev1.TLSPrivateKeyKey]}
+	return &EtcdPair{Crt: object.Data[corev1.TLSCertKey], Key: object.Data[corev1.TLSPrivateKeyKey]}
 }
 
 // restorePrefix precedes the count in the common name of a restore's CA. It ties the CA to one cluster.
@@ -58,7 +58,7 @@ func restorePrefix(bundle *Bundle) string {
 }
 
 // restores returns the number of the restore that created a CA. It is 0 for any other CA, and for an invalid one.
-func restores(bundle *Bundle, ca *EtcdCA) int {
+func restores(bundle *Bundle, ca *EtcdPair) int {
 	if ca == nil {
 		return 0
 	}
@@ -79,14 +79,14 @@ func restores(bundle *Bundle, ca *EtcdCA) int {
 }
 
 // SupersedesEtcdCA reports whether ca is from a later restore of the bundle's cluster than other is.
-func SupersedesEtcdCA(bundle *Bundle, ca, other *EtcdCA) bool {
+func SupersedesEtcdCA(bundle *Bundle, ca, other *EtcdPair) bool {
 	count := restores(bundle, ca)
 
 	return count > 0 && count > restores(bundle, other)
 }
 
 // WithLatestEtcdCA returns the bundle, or a copy of it with ca if that is from a later restore.
-func WithLatestEtcdCA(bundle *Bundle, ca *EtcdCA) *Bundle {
+func WithLatestEtcdCA(bundle *Bundle, ca *EtcdPair) *Bundle {
 	if bundle.Certs == nil || !SupersedesEtcdCA(bundle, ca, bundle.Certs.Etcd) {
 		return bundle
 	}
@@ -94,7 +94,7 @@ func WithLatestEtcdCA(bundle *Bundle, ca *EtcdCA) *Bundle {
 	return withEtcdCA(bundle, ca)
 }
 
-func withEtcdCA(bundle *Bundle, ca *EtcdCA) *Bundle {
+func withEtcdCA(bundle *Bundle, ca *EtcdPair) *Bundle {
 	changed := *bundle
 	changed.Certs = new(*bundle.Certs)
 	changed.Certs.Etcd = ca
@@ -112,15 +112,15 @@ func WithStoredEtcdCA(bundle *Bundle, object *corev1.Secret) (*Bundle, error) {
 	var stored storedEtcdCA
 
 	// The decoder's error may quote the key.
-	if json.Unmarshal(data, &stored) != nil || checkAuthority(&EtcdCA{Crt: stored.Crt, Key: stored.Key}) != nil {
+	if json.Unmarshal(data, &stored) != nil || checkAuthority(&EtcdPair{Crt: stored.Crt, Key: stored.Key}) != nil {
 		return nil, fmt.Errorf("key %q is not a CA", EtcdCAKey)
 	}
 
-	return WithLatestEtcdCA(bundle, &EtcdCA{Crt: stored.Crt, Key: stored.Key}), nil
+	return WithLatestEtcdCA(bundle, &EtcdPair{Crt: stored.Crt, Key: stored.Key}), nil
 }
 
 // NewEtcdCA returns a random CA for a restore, which supersedes both the bundle's and other. other may be nil.
-func NewEtcdCA(bundle *Bundle, other *EtcdCA, now time.Time) (*EtcdCA, error) {
+func NewEtcdCA(bundle *Bundle, other *EtcdPair, now time.Time) (*EtcdPair, error) {
 	failed := errors.New("failed to generate an etcd CA")
 
 	// The CA is backdated, because a node with a slow clock would reject it.
@@ -145,11 +145,11 @@ func NewEtcdCA(bundle *Bundle, other *EtcdCA, now time.Time) (*EtcdCA, error) {
 		return nil, failed
 	}
 
-	return &EtcdCA{Crt: ca.CrtPEM, Key: ca.KeyPEM}, nil
+	return &EtcdPair{Crt: ca.CrtPEM, Key: ca.KeyPEM}, nil
 }
 
 // StoreEtcdCA returns a copy of a bundle Secret with the CA of a restore. bundle is the Secret's.
-func StoreEtcdCA(object *corev1.Secret, bundle *Bundle, ca *EtcdCA) (*corev1.Secret, error) {
+func StoreEtcdCA(object *corev1.Secret, bundle *Bundle, ca *EtcdPair) (*corev1.Secret, error) {
 	encoded, err := Encode(WithLatestEtcdCA(bundle, ca))
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func TalosControlPlane(object *controlplanev1.TalosControlPlane) Report {
 
 // rotate rejects a request beside its retired annotation, which would count again once the field is removed.
 func (r *Report) rotate(path *field.Path, object *controlplanev1.TalosControlPlane) {
-	for _, ca := range secrets.RotatableCAs() {
+	for _, ca := range secrets.CAs() {
 		if request := ca.RequestOn(object); *request.Value != "" && object.Annotations[request.Retired] != "" {
 			r.fail(path.Child(request.Field), "this field replaces the annotation "+request.Retired+": remove the annotation")
 		}

@@ -79,7 +79,7 @@ func (a *audit) lacks(machine *clusterv1.Machine) string {
 
 	for _, config := range []string{stored, active} {
 		changes := configchange.Diff(nodeopstest.Must(configchange.Parse([]byte(config))), desired, input.Talos, configchange.Node{})
-		if changes = changes.WithoutCAs(configchange.TalosCAs).Effective(); len(changes) > 0 {
+		if changes = changes.Without(configchange.FieldsOf(secrets.TalosCA)).Effective(); len(changes) > 0 {
 			return fmt.Sprint("the config at ", changes.Paths())
 		}
 	}

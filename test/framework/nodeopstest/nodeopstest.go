@@ -130,12 +130,12 @@ func NewBundleSecret() *corev1.Secret {
 
 // NextCAPhase returns a bundle Secret in the next phase of a CA rotation.
 func NextCAPhase(secret *corev1.Secret, request string) *corev1.Secret {
-	return Must(secrets.AdvanceCARotation(secret, secrets.CAStep{Request: request}, machinerysecrets.NewFixedClock(Now)))
+	return Must(secrets.AdvanceRotation(secret, secrets.Requesting(secrets.TalosCA, request), machinerysecrets.NewFixedClock(Now)))
 }
 
 // OpenBundle decodes a bundle Secret.
-func OpenBundle(secret *corev1.Secret) (*secrets.Bundle, secrets.CARotation) {
-	return Must(secrets.Decode(secret.Data[secrets.BundleKey], machinerysecrets.NewFixedClock(Now))), Must(secrets.CARotationOf(secret))
+func OpenBundle(secret *corev1.Secret) (*secrets.Bundle, secrets.Rotation) {
+	return Must(secrets.Decode(secret.Data[secrets.BundleKey], machinerysecrets.NewFixedClock(Now))), Must(secrets.RotationOf(secret))
 }
 
 // Fleet has the control-plane Machines cp1 and cp2, the workers a1 and a2 in pool a, and b1 and b2 in pool b.

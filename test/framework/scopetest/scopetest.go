@@ -127,7 +127,7 @@ func ConnectToRefusingNodes(t *testing.T, f *Fixture, machines ...*clusterv1.Mac
 	t.Cleanup(pool.Close)
 
 	f.Bundle = testBundle()
-	f.Talos = nodeopstest.Must(pool.Connect(t.Context(), talos.Readers{Objects: f.Client}, f.Cluster, f.Bundle, secrets.CARotation{}, known))
+	f.Talos = nodeopstest.Must(pool.Connect(t.Context(), talos.Readers{Objects: f.Client}, f.Cluster, f.Bundle, secrets.Rotation{}, known))
 
 	return func() []string {
 		mu.Lock()

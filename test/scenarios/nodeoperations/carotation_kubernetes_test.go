@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
@@ -153,7 +154,7 @@ func (r *kubernetesRotation) disturb(random *rand.Rand) {
 
 // moveInEachPhase moves the Cluster as soon as a node tries the phase.
 func (r *kubernetesRotation) moveInEachPhase() {
-	for i, phase := range []secrets.CAPhase{secrets.CAAccept, secrets.CAIssue, secrets.CADrop} {
+	for i, phase := range []phases.Phase{phases.Accept, phases.Issue, phases.Drop} {
 		r.eventually(func(g Gomega) {
 			r.kubeletsAreAccepted()
 			g.Expect(r.all()).To(ContainElement(WithTransform(r.phaseOf, Equal(i+1))))
@@ -318,7 +319,7 @@ func (r *kubernetesRotation) podsHandled() {
 	r.Expect(agent.Spec.Template.Annotations).To(HaveKey("kubectl.kubernetes.io/restartedAt"))
 	r.Expect(agent.Generation).To(BeEquivalentTo(2), "it is restarted exactly once")
 
-	r.Expect(secrets.CARotationOf(r.bundleSecret())).To(HaveField("StalePods", "default/operator"))
+	r.Expect(secrets.RotationOf(r.bundleSecret())).To(HaveField("StalePods", "default/operator"))
 	r.Expect(r.run("rotate-ca", "--list-pods")).To(Equal("default/operator\n"))
 }
 

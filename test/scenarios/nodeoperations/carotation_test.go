@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
@@ -31,8 +32,8 @@ func (c *cluster) bundleSecret() *corev1.Secret {
 	return scenario.Get(c, secrets.BundleName(scenario.Cluster), &corev1.Secret{})
 }
 
-func (c *cluster) caPhase() secrets.CAPhase {
-	rotation, err := secrets.CARotationOf(c.bundleSecret())
+func (c *cluster) caPhase() phases.Phase {
+	rotation, err := secrets.RotationOf(c.bundleSecret())
 	c.Expect(err).NotTo(HaveOccurred())
 
 	return rotation.Phase
@@ -94,7 +95,7 @@ func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing
 	c.Expect(err).NotTo(HaveOccurred())
 
 	c.Step("rotate, and restart the manager after each change", func() {
-		var phases []secrets.CAPhase
+		var seen []phases.Phase
 
 		progress := c.caProgress()
 
@@ -109,13 +110,13 @@ func TestCARotationInterruptedAtEachStepKeepsAccessAndRevokesTheOldCA(t *testing
 			_ = suite.StopControlPlane()
 
 			progress = c.caProgress()
-			phases = append(phases, c.caPhase())
+			seen = append(seen, c.caPhase())
 
 			c.reachesAllNodes(c.WithT)
 			manager.Restart()
 		}
 
-		c.Expect(phases).To(ContainElements(secrets.CAAccept, secrets.CAIssue, secrets.CADrop))
+		c.Expect(seen).To(ContainElements(phases.Accept, phases.Issue, phases.Drop))
 	})
 	c.trustsOnlyTheNewCA(old)
 }
@@ -167,7 +168,7 @@ func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
 		c.Node("w1").SetFaults(talossim.Faults{Unreachable: true})
 		c.edit("w1", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
 		c.reports(controlplanev1.NodesUnknownReason, "phase 1 of 3", "waiting for Machine w1: the node is unreachable")
-		c.Consistently(c.caPhase, scenario.Quiet).Should(Equal(secrets.CAAccept))
+		c.Consistently(c.caPhase, scenario.Quiet).Should(Equal(phases.Accept))
 	})
 	c.Step("the rotation finishes once the node is back", func() {
 		c.Node("w1").SetFaults(talossim.Faults{})

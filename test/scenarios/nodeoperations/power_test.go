@@ -84,7 +84,9 @@ func TestNodesInMaintenanceAreNeitherReplacedNorRebuilt(t *testing.T) {
 
 		if name == c.controlPlanes[0] {
 			c.mustRun("maintenance", "start", c.controlPlanes[1])
-			c.eventually(func(g Gomega) { g.Expect(c.run("plan")).To(MatchRegexp(`control-plane\s+Machine\s+%s\s+is\s+in\s+maintenance`, name)) })
+			c.eventually(func(g Gomega) {
+				g.Expect(c.run("plan")).To(MatchRegexp(`control-plane\s+Machine\s+%s\s+is\s+in\s+maintenance`, name))
+			})
 			c.Expect(c.cordoned(c.controlPlanes[1])).To(BeFalse())
 			c.mustRun("maintenance", "end", c.controlPlanes[1])
 		}

@@ -134,7 +134,7 @@ func (b *boot) use(config *nodeConfig) {
 	b.active = config
 	b.mu.Unlock()
 	b.settle()
-	if !slices.EqualFunc(before.acceptedCAs(), config.acceptedCAs(), bytes.Equal) {
+	if !slices.EqualFunc(before.acceptedCAs(), config.acceptedCAs(), bytes.Equal) || before.token() != config.token() {
 		b.renewCertificate()
 	}
 	_ = b.announceKubernetes(config) // With an invalid CA, the API server does not start.

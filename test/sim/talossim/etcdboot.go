@@ -4,6 +4,7 @@ package talossim
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // prepareEtcd sets up a control-plane node's etcd member for a boot. The member's data on disk is kept as long as the
-// config's etcd CA is unchanged.
+// config's etcd CA belongs to the same cluster.
 func (n *Node) prepareEtcd(config *nodeConfig) error {
 	if !config.controlPlane() {
 		n.mu.Lock()
@@ -26,7 +27,7 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	if ca == nil {
 		return nil // Bootstrap returns an error
 	}
-	key := fingerprint(ca.Crt)
+	key := n.world.etcdKey(ca.Crt)
 	n.mu.Lock()
 	known := n.etcd
 	same := n.etcd != nil && n.etcdKey == key
@@ -35,10 +36,11 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 		if existing, ok := known.(*realEtcd); ok {
 			// Pass on the config's current etcd arguments, which the existing member uses at its next start.
 			existing.args = config.Cluster().Etcd().ExtraArgs()
+			existing.ca = ca
 		}
 		return nil
 	}
-	var etcd etcdMember = newModelEtcd(n.world.cluster(ca.Crt), config.hostname(n), n.address, n.Faults)
+	var etcd etcdMember = newModelEtcd(n.world.cluster(key), config.hostname(n), n.address, n.Faults)
 	if n.world.options.Full {
 		path, err := etcdTool(context.Background())
 		if err != nil {
@@ -54,7 +56,35 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	n.etcd = etcd
 	n.etcdKey = key
 	n.clusterKey = config.Machine().Security().Token()
+
+	if identity := config.DiscoveryIdentityConfig(); identity != nil && identity.ClusterID() != "" { // the token can be rotated
+		n.clusterKey = identity.ClusterID()
+	}
 	return nil
+}
+
+// etcdKey identifies the etcd cluster of some CAs. Talos writes all certificates of a config to the file of trusted
+// CAs, so those that were ever trusted together are of one cluster. Source: Talos, controllers/etcd/pki.go.
+func (w *World) etcdKey(certificates []byte) (key string) {
+	var cas []string
+
+	for block, rest := pem.Decode(certificates); block != nil; block, rest = pem.Decode(rest) {
+		cas = append(cas, fingerprint(pem.EncodeToMemory(block)))
+	}
+
+	key = fingerprint(certificates)
+
+	for _, ca := range cas {
+		if known, found := w.etcdKeys.Load(ca); found {
+			key, _ = known.(string)
+		}
+	}
+
+	for _, ca := range cas {
+		w.etcdKeys.Store(ca, key)
+	}
+
+	return key
 }
 
 // startEtcd runs the etcd member whose data is on disk, or waits for a cluster to join. A node without etcd finishes

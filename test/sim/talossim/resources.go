@@ -77,6 +77,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	all = append(all, c.specResources(n.Faults().KernelLacks)...)
 	all = append(all, b.imageResources(c)...)
 	all = append(all, b.vipResources(c)...)
+	all = append(all, b.probeResources(c)...)
 	for _, manifest := range c.manifests(n.world) {
 		all = append(all, manifest)
 	}

@@ -3,9 +3,11 @@
 package talossim
 
 import (
+	"net"
 	"net/netip"
 
 	"github.com/cosi-project/runtime/pkg/resource"
+	networkconfig "github.com/siderolabs/talos/pkg/machinery/config/types/network"
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
@@ -54,4 +56,26 @@ func (b *boot) networkResources() []resource.Resource {
 // hardwareAddress is derived from the IP address, so that it is unique and stable.
 func (n *Node) hardwareAddress() nethelpers.HardwareAddr {
 	return append(nethelpers.HardwareAddr{0x52, 0x54}, n.ip().AsSlice()...)
+}
+
+// probeResources returns the results of the config's TCP probes. Source: Talos, controllers/network/probe.go.
+func (b *boot) probeResources(c *nodeConfig) (all []resource.Resource) {
+	for _, document := range c.Documents() {
+		probe, isProbe := document.(*networkconfig.TCPProbeConfigV1Alpha1)
+		if !isProbe {
+			continue
+		}
+
+		host, _, _ := net.SplitHostPort(probe.TCPEndpoint)
+		status := network.NewProbeStatus(network.NamespaceName, "tcp:"+probe.TCPEndpoint)
+		status.TypedSpec().Success = true
+
+		if err := b.node.dial(c, host); err != nil {
+			*status.TypedSpec() = network.ProbeStatusSpec{LastError: err.Error()}
+		}
+
+		all = append(all, status)
+	}
+
+	return all
 }

@@ -85,13 +85,19 @@ func (b *boot) serveConfigured() error {
 	if len(known) == 0 {
 		return errors.New("machine.ca: not set")
 	}
+	if b.node.world.trustd(known, "") != nil { // it has rejected the token
+		b.tasks.Go(b.serveOnceAccepted)
+
+		return nil
+	}
+
 	serve := func(ctx context.Context) error {
 		ca, err := b.node.world.authority(ctx, known[0])
 		if err != nil {
 			return err
 		}
 		from := apiSecrets{ca: ca, accepted: known}
-		if signer := b.node.world.trustd(known); signer != nil {
+		if signer := b.node.world.trustd(known, ""); signer != nil {
 			from.ca = signer.ca
 			from.accepted = signer.accepted
 		}

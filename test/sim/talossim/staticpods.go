@@ -302,6 +302,14 @@ func (b *boot) sharedVersions(c *nodeConfig) (files, secrets string) {
 
 	if account := c.K8sServiceAccountConfig(); account != nil {
 		secretInputs = append(secretInputs, account.IssuerURL(), account.AcceptedIssuers(), account.APIAudiences())
+
+		for _, key := range account.AcceptedKeys() {
+			secretInputs = append(secretInputs, key.Key)
+		}
+	}
+
+	if ca := c.K8sAggregatorCAConfig(); ca != nil {
+		secretInputs = append(secretInputs, joinPEM(ca.AcceptedCAs()), c.Cluster().Token().ID())
 	}
 
 	if ca := c.K8sAPIServerCAConfig(); ca != nil {

@@ -21,6 +21,9 @@ type apiSecrets struct {
 
 	// trustd is true if the node signs the certificates of workers.
 	trustd bool
+
+	// token is the only one that trustd accepts. Source: Talos, internal/app/trustd/main.go.
+	token string
 }
 
 // issue signs the node's certificate, and makes it take effect for new connections.
@@ -40,7 +43,7 @@ func (b *boot) obtainCertificate() (bool, error) {
 	config := b.config()
 	issuing := config.Machine().Security().IssuingCA()
 	if !config.controlPlane() || issuing == nil {
-		signer := b.node.world.trustd(config.acceptedCAs())
+		signer := b.node.world.trustd(config.acceptedCAs(), config.token())
 		if signer == nil {
 			return false, nil
 		}
@@ -50,10 +53,11 @@ func (b *boot) obtainCertificate() (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("machine.ca: %w", err)
 	}
-	if err := b.issue(apiSecrets{ca: ca, accepted: config.acceptedCAs(), trustd: true}); err != nil {
+	if err := b.issue(apiSecrets{ca: ca, accepted: config.acceptedCAs(), trustd: true, token: config.token()}); err != nil {
 		return false, err
 	}
 	b.node.world.announce(ca)
+	b.node.world.wake()
 	return true, nil
 }
 
@@ -75,6 +79,27 @@ func (b *boot) renewCertificate() {
 	})
 }
 
+func (c *nodeConfig) token() string { return c.Machine().Security().Token() }
+
+// serveOnceAccepted opens the API of a worker when a trustd accepts its token.
+func (b *boot) serveOnceAccepted() {
+	for {
+		changed := b.node.world.nextChange()
+
+		if obtained, _ := b.obtainCertificate(); obtained {
+			b.serve()
+
+			return
+		}
+
+		select {
+		case <-changed:
+		case <-b.ctx.Done():
+			return
+		}
+	}
+}
+
 // nextChange returns a channel that the next call of wake closes.
 func (w *World) nextChange() <-chan struct{} {
 	w.mu.Lock()
@@ -83,15 +108,15 @@ func (w *World) nextChange() <-chan struct{} {
 }
 
 // trustd returns the secrets of a running control-plane node whose certificate is from a trusted CA, or nil. A real
-// worker may reach any of them. This one reaches the oldest.
-func (w *World) trustd(trusted [][]byte) *apiSecrets {
+// worker may reach any of them. This one reaches the oldest that accepts its token. An empty token matches all.
+func (w *World) trustd(trusted [][]byte, token string) *apiSecrets {
 	for _, n := range w.Nodes() {
 		b := n.current()
 		if b == nil || b.ctx.Err() != nil {
 			continue
 		}
 		api := b.api.Load()
-		if api != nil && api.trustd && slices.ContainsFunc(trusted, func(ca []byte) bool { return bytes.Equal(ca, api.ca.CrtPEM) }) {
+		if api != nil && api.trustd && (token == "" || token == api.token) && slices.ContainsFunc(trusted, func(ca []byte) bool { return bytes.Equal(ca, api.ca.CrtPEM) }) {
 			return api
 		}
 	}

@@ -73,6 +73,9 @@ type Options struct {
 
 // World is a simulation: a network of simulated Talos nodes. It is safe for concurrent use.
 type World struct {
+	// etcdKeys holds the result of etcdKey for each CA.
+	etcdKeys sync.Map
+
 	options   Options
 	addresses loopback.Reservations
 	ca        *x509.CertificateAuthority // trusted by no client
@@ -278,8 +281,7 @@ func (w *World) releaseManager(b *boot) {
 }
 
 // cluster returns the etcd cluster for a CA.
-func (w *World) cluster(ca []byte) *etcdCluster {
-	key := fingerprint(ca)
+func (w *World) cluster(key string) *etcdCluster {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.clusters[key] == nil {

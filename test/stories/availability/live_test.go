@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
@@ -262,21 +263,21 @@ func TestCARotationSurvivesARestartAfterEachChange(t *testing.T) {
 			tcp.Spec.Rotate.TalosCA = "first"
 		})
 
-		var phases []secrets.CAPhase
+		var seen []phases.Phase
 
 		for bundle().Annotations[controlplanev1.RotatedTalosCAAnnotation] != "first" {
 			before := progress()
 			c.RunUntil("the rotation advances", func() bool { return progress() != before })
 			c.KillManager()
 
-			phases = append(phases, nodeopstest.Must(secrets.CARotationOf(bundle())).Phase)
+			seen = append(seen, nodeopstest.Must(secrets.RotationOf(bundle())).Phase)
 
 			c.Expect(c.CallWithTalosconfig()).To(Succeed())
 			probeAsTheCLI(c)
 			c.StartManager()
 		}
 
-		c.Expect(phases).To(ContainElements(secrets.CAAccept, secrets.CAIssue, secrets.CADrop))
+		c.Expect(seen).To(ContainElements(phases.Accept, phases.Issue, phases.Drop))
 		c.Expect(c.Nodes("")).To(HaveEach(HaveField("Boots()", 1)))
 	})
 }

@@ -82,7 +82,7 @@ func TestForeignCAIsDetectedAndCanBeImported(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		foreign := bubble.Get(c, secrets.BundleName(bubble.ClusterName), &corev1.Secret{})
 		for range 3 {
-			foreign = nodeopstest.Must(secrets.AdvanceCARotation(foreign, secrets.CAStep{Request: "talosctl"}, clock.RealClock{}))
+			foreign = nodeopstest.Must(secrets.AdvanceRotation(foreign, secrets.Requesting(secrets.TalosCA, "talosctl"), clock.RealClock{}))
 		}
 
 		bundle, _, err := secrets.FromSecret(foreign, clock.RealClock{})

@@ -1290,12 +1290,55 @@ spec:
                         ''InPlace'''
                 type: object
               rotate:
-                description: rotate requests the rotation of a CA.
+                description: rotate requests the rotation of the cluster's CAs, keys
+                  and tokens.
                 minProperties: 1
                 properties:
+                  aggregatorCA:
+                    description: aggregatorCA requests a rotation of the CA with which
+                      the API server authenticates to extension API servers.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  bootstrapToken:
+                    description: bootstrapToken requests a rotation of the token with
+                      which kubelets get their first certificate.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  discoverySecret:
+                    description: discoverySecret requests a rotation of the key that
+                      encrypts the data in the discovery service.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  encryptionKey:
+                    description: encryptionKey requests a rotation of the key that
+                      encrypts Secrets in etcd.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  etcdCA:
+                    description: etcdCA requests a rotation of etcd's CA, which reboots
+                      each control-plane node three times.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  joinToken:
+                    description: joinToken requests a rotation of the token with which
+                      workers get their Talos API certificate.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
                   kubernetesCA:
                     description: kubernetesCA requests a rotation of the Kubernetes
                       CA, which interrupts every pod that uses the Kubernetes API.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  serviceAccountKey:
+                    description: serviceAccountKey requests a rotation of the key
+                      that signs service account tokens.
                     maxLength: 256
                     minLength: 1
                     type: string
@@ -1639,7 +1682,8 @@ spec:
                     minLength: 1
                     type: string
                   caRotation:
-                    description: caRotation describes the phase of a running CA rotation.
+                    description: caRotation describes the phase of a running rotation,
+                      or of a move of the endpoint.
                     maxLength: 8192
                     minLength: 1
                     type: string

@@ -274,7 +274,7 @@ func (a *assessor) subject(
 
 	input.Running = node.Active
 	input.Bundle = a.scope.Bundle
-	input.CARotation = a.scope.CARotation
+	input.Rotation = a.scope.Rotation
 	input.Contract, err = seen.Contract("") // this error goes into InputErr
 
 	subject := assess.Subject{

@@ -180,7 +180,7 @@ func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, c
 // connectToEndpoint returns a client for the workload cluster. During a Kubernetes CA rotation, it avoids the
 // ClusterCache, whose kubeconfig is outdated for 50 seconds. Those failures would count against the checked node.
 func connectToEndpoint(ctx context.Context, s *scope.Scope) (client.Client, error) {
-	if s.CARotation.Rotates(secrets.KubernetesCA) {
+	if s.Rotation.Rotates(secrets.KubernetesCA) {
 		return workload.ConnectDirectly(ctx, s.Client, s.Key)
 	}
 

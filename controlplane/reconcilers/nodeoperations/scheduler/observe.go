@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/ineffective"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -143,7 +144,7 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 		m.Joining = nodeops.Joining(object, v.Now)
 		talosMachine := talos.MachineOf(object)
 		m.IsEndpoint = slices.ContainsFunc(talosMachine.KnownAddresses(), func(a clusterv1.MachineAddress) bool {
-			return a.Address == s.Cluster.Spec.ControlPlaneEndpoint.Host
+			return a.Address == apiendpoint.InUse(s.Cluster).Host
 		})
 
 		v.addHealth(&m, results[m.Name], nodes[m.NodeName])
@@ -342,7 +343,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	c := &scope.Connection{Verified: map[nodeops.Signature]bool{}, Proofs: map[nodeops.Proof]bool{}, BundleSecret: state.Bundle}
 
-	c.CARotation, err = secrets.CARotationOf(state.Bundle)
+	c.Rotation, err = secrets.RotationOf(state.Bundle)
 	if err != nil {
 		return nil, err
 	}
@@ -393,7 +394,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader, SecretValues: s.deps.inputs.SecretValues}
 
-	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.CARotation, talosMachines)
+	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.Rotation, talosMachines)
 	if err != nil {
 		return nil, err
 	}

@@ -23,13 +23,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
-	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/rotation"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/rotator"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/snapshots"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
@@ -372,18 +372,18 @@ func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []sc
 	return err
 }
 
-// rotateAndReport advances a CA rotation if it is due, and publishes the plan.
+// rotateAndReport advances a rotation if it is due, and publishes the plan.
 func (s *pass) rotateAndReport(ctx context.Context, v *clusterView, plan schedule.Plan) error {
-	decision, err := rotation.New(s.Scope, s.deps.Secrets, v.allMachines).Advance(ctx, &v.Input)
+	decision, err := (&rotator.Rotator{Scope: s.Scope, Keeper: s.deps.Secrets, Snapshots: s.snapshots, Machines: v.allMachines}).Advance(ctx, &v.Input)
 
 	switch {
 	case apierrors.IsConflict(err):
 		return err
 	case err != nil:
-		decision.Blocker = nodeops.Blocked(controlplanev1.CARotationBlockedReason, "Failed to rotate the CA; retrying: %v", err)
+		decision.Blocker = nodeops.Blocked(controlplanev1.CARotationBlockedReason, "Failed to advance a rotation or to record the endpoint; retrying: %v", err)
 	}
 
-	return errors.Join(err, s.reporter.report(ctx, v, carotation.AddToPlan(plan, &v.Input, decision)))
+	return errors.Join(err, s.reporter.report(ctx, v, rotation.AddToPlan(plan, &v.Input, decision)))
 }
 
 // markVIPHolders marks the control-plane nodes whose change would move a virtual IP. They go last, so it moves once.

@@ -68,6 +68,10 @@ func (r *restoration) writeEtcdCA(ctx context.Context, options ...client.PatchOp
 		return err
 	}
 
+	if err := secrets.MarkRestored(next); err != nil {
+		return err
+	}
+
 	if err := r.replaceSecret(ctx, stored, next, options); err != nil || derived.Name == "" || ptr.Deref(derived.Immutable, false) {
 		return err
 	}

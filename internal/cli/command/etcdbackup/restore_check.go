@@ -45,6 +45,10 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 		return err
 	}
 
+	if err := r.checkDecryptable(ctx, bundle, rotation); err != nil {
+		return err
+	}
+
 	if err := r.checkBundleWritable(ctx); err != nil {
 		return err
 	}

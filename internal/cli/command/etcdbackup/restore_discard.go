@@ -17,6 +17,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/uninstall"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
@@ -49,7 +50,7 @@ func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
 		return true, ctx.Err() // an interrupted request proves nothing
 	}
 
-	r.etcd.report("Waiting for the old API server at %s to stop. Shut down any old control-plane node that still runs", r.etcd.Cluster.Spec.ControlPlaneEndpoint)
+	r.etcd.report("Waiting for the old API server at %s to stop. Shut down any old control-plane node that still runs", apiendpoint.InUse(r.etcd.Cluster))
 
 	return false, nil
 }

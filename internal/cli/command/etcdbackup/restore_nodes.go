@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -45,10 +46,14 @@ func (r *restoration) updateNodes(ctx context.Context) error {
 	if err := r.poll(limited, r.deleteOldNodes); err != nil {
 		if r.onHosts() {
 			return fmt.Errorf("etcd is restored, but the Nodes of the old control plane remain; check that you can reach %s, and run the command again: %w",
-				r.etcd.Cluster.Spec.ControlPlaneEndpoint, err)
+				apiendpoint.InUse(r.etcd.Cluster), err)
 		}
 
 		r.etcd.report("Failed to delete the Nodes of the old control-plane Machines; delete them with kubectl")
+	}
+
+	if err := r.revokeLeftovers(ctx); err != nil {
+		r.etcd.report("The snapshot may have brought a replaced bootstrap token back; delete the old one in kube-system: %v", err)
 	}
 
 	if err := r.awaitCurrentCA(ctx); err != nil {

@@ -3,12 +3,14 @@
 package remedy_test
 
 import (
+	"reflect"
 	"context"
 	"testing"
 
 	. "github.com/onsi/gomega"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -73,4 +75,22 @@ func TestRotationRequestOfAManifestIsNotOverwritten(t *testing.T) {
 			NewWithT(t).Expect(err).To(MatchError(ContainSubstring("flux applies: change spec.rotate.talosCA")))
 		})
 	}
+}
+
+func TestRotateRequestsOneSecretOrAll(t *testing.T) {
+	g := NewWithT(t)
+	target := newTarget()
+
+	var asked consent.Set
+
+	target.Confirm = func(_ context.Context, disruptions consent.Set) error { asked = disruptions; return nil }
+
+	g.Expect(target.Rotate(t.Context(), "etcd")).Error().To(MatchError(ContainSubstring("name one of talos-ca")))
+	g.Expect(target.Rotate(t.Context(), "etcd-ca")).To(Equal("Requested a rotation of the etcd CA"))
+	g.Expect(asked.String()).To(And(ContainSubstring("REBOOTS"), Not(ContainSubstring("kubeconfigs"))))
+	g.Expect(target.Rotate(t.Context(), "all")).Error().NotTo(HaveOccurred())
+
+	stored := &controlplanev1.TalosControlPlane{}
+	g.Expect(target.Client.Get(t.Context(), client.ObjectKeyFromObject(target.ControlPlane), stored)).To(Succeed())
+	g.Expect(runtime.DefaultUnstructuredConverter.ToUnstructured(&stored.Spec.Rotate)).To(HaveLen(reflect.TypeOf(stored.Spec.Rotate).NumField()))
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/checkout"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -42,6 +43,15 @@ func (r *run) recordFolder(ctx context.Context, c *changes) {
 
 	r.State.History = history
 	r.State.Objects = c.entries
+	r.State.Addresses = addressesIn(r.Folder.Set)
+}
+
+func addressesIn(set *manifest.Set) (addresses []string) {
+	for _, host := range set.TalosHosts {
+		addresses = append(addresses, host.Spec.Address)
+	}
+
+	return addresses
 }
 
 // checkout returns the digests of the folder's objects. An object that may be missing from the folder, such as one of

@@ -95,7 +95,7 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 		return err
 	}
 
-	if o.State, err = local.Find(o.Folder.Cluster, o.Version); err != nil {
+	if o.State, err = local.Find(o.Folder.Cluster, o.Version, addressesIn(set)...); err != nil {
 		return err
 	}
 

@@ -85,7 +85,7 @@ func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 		return nil, nil, errors.Join(loadErr, err)
 	}
 
-	state, err := local.Find(cluster, c.Version)
+	state, err := local.Find(cluster, c.Version, addressesIn(set)...)
 	if err == nil && !state.Created {
 		err = fmt.Errorf("%s has no state for folder %s: run '%s' first", state.Dir, c.Directory, prose.ShellWords("clusterctl-ichor", "up", c.Directory))
 	}

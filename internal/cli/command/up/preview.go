@@ -283,7 +283,7 @@ func (p *preview) addRebootRequests(c *changes, now snapshot) {
 	}
 }
 
-// addRequests adds a CA rotation or a shutdown for each of their fields that has a new value. Any different value is a
+// addRequests adds a rotation or a shutdown for each of their fields that has a new value. Any different value is a
 // request, even one that returns with an older commit.
 func (p *preview) addRequests(c *changes, now snapshot) {
 	for ref, accepted := range c.accepted {
@@ -298,7 +298,7 @@ func (p *preview) addRequests(c *changes, now snapshot) {
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(stored.Object, &before)
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(accepted.Object, &after)
 
-		for _, ca := range secrets.RotatableCAs() {
+		for _, ca := range secrets.All() {
 			if request := ca.RequestedBy(&after); request != "" && request != ca.RequestedBy(&before) {
 				p.disruptions.Add(consent.RotationOf(ca), now.cluster.Name)
 			}

@@ -420,7 +420,7 @@ func (s snapshot) controlPlaneStatus() line {
 		return controlPlaneLine(tcp, s.machinesOf(manifest.Ref{Kind: kindControlPlane}))
 	case s.plan.EndpointDown != "":
 		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
-	case s.plan.Reason == controlplanev1.CARotationInProgressReason:
+	case s.plan.Reason == controlplanev1.CARotationInProgressReason, s.plan.Reason == controlplanev1.MovingEndpointReason:
 		return line{detail: s.plan.Message, factual: true, activity: waiting}
 	case tcpPlan.Reason == controlplanev1.InMaintenanceReason:
 		return line{}

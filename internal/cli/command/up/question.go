@@ -126,13 +126,11 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 		lines += "\nTo cancel the maintenance of " + host + ", run " + prose.Command("maintenance", "end", host)
 	}
 
-	commands := map[secrets.CA]string{secrets.TalosCA: "rotate-ca", secrets.KubernetesCA: "rotate-ca --kubernetes"}
+	for _, subject := range secrets.All() {
+		byCommand := subject.RequestedBy(&s.controlPlane) != "" && remedy.RotationApplier(&s.controlPlane, subject) == ""
 
-	for _, ca := range secrets.RotatableCAs() {
-		byCommand := ca.RequestedBy(&s.controlPlane) != "" && remedy.RotationApplier(&s.controlPlane, ca) == ""
-
-		if byCommand && len(disruptions.Subjects(consent.RotationOf(ca))) > 0 {
-			lines += "\nTo cancel the request to rotate the CA, run " + prose.Command(append(strings.Fields(commands[ca]), "--cancel")...)
+		if byCommand && len(disruptions.Subjects(consent.RotationOf(subject))) > 0 {
+			lines += "\nTo cancel the request to rotate the " + subject.String() + ", run " + prose.Command("rotate", subject.Argument(), "--cancel")
 		}
 	}
 

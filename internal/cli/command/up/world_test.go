@@ -33,8 +33,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/plantest"
 )
@@ -262,13 +262,13 @@ func (w *world) publish(ctx context.Context, s snapshot) {
 }
 
 func (w *world) rotate(tcp *controlplanev1.TalosControlPlane) {
-	rotation := carotation.Rotation{Request: tcp.Spec.Rotate.TalosCA, State: secrets.CARotation{Request: w.rotation}}
-	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
+	pending := secrets.Rotation{Request: w.rotation}.Awaits(secrets.TalosCA, tcp)
+	rotating := &corev1.Secret{Data: map[string][]byte{secrets.RotationKey: fmt.Appendf(nil, `{"phase":%q}`, phases.Drop)}}
 
 	// The rotate-ca command may request one at any time.
-	if (rotation.Pending() || w.random.IntN(100) == 0) && w.guard.Admits(&corev1.Secret{}, rotating) {
+	if (pending || w.random.IntN(100) == 0) && w.guard.Admits(&corev1.Secret{}, rotating) {
 		w.disrupts("rotated", "Rotates the Talos CA.* lab")
-		w.rotation = rotation.Request
+		w.rotation = tcp.Spec.Rotate.TalosCA
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
-	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
@@ -39,7 +39,7 @@ func (model *Model) explainEndpoint() {
 		return slices.Contains(entry.Aliases(), host)
 	})
 
-	switch endpoint := machineconfig.EndpointURL(model.Endpoint); {
+	switch endpoint := apiendpoint.URL(model.Endpoint); {
 	case address.IsLoopback() || host == "localhost":
 		model.note("only the nodes can reach the endpoint %s, but Ichor's managers and its kubeconfig use it too: before you take the cluster over, "+
 			"give the nodes a reachable endpoint with talosctl, keep the old one as an accepted token issuer, and run adopt again", endpoint)

@@ -20,6 +20,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/parallel"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -184,7 +185,7 @@ func (model *Model) setClusterValues(result *convert.Result) {
 		config.Spec.Identity.Name = result.Cluster.Name
 	}
 
-	if result.Whole.Endpoint != machineconfig.EndpointURL(model.Endpoint) {
+	if result.Whole.Endpoint != apiendpoint.URL(model.Endpoint) {
 		config.Spec.Identity.Endpoint = result.Whole.Endpoint
 	}
 

@@ -89,6 +89,7 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
 	c.editedTemplates = editedTemplates(c.before.set, c.after.set)
 	c.keepEndpoints()
+	c.showMoves()
 	c.before.renderer.Stored = true
 	c.before.parser = configchange.NewParser()
 	c.after.parser = c.before.parser

@@ -53,6 +53,8 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 			}
 
 			clusters[subject.Cluster.Name] = nodes
+
+			found.noteMove(subject.Cluster)
 		}
 
 		followControlPlane(found.set, machine, subject)

@@ -95,18 +95,18 @@ func ListMachines(ctx context.Context, c client.Reader, cluster *clusterv1.Clust
 }
 
 // ReadBundle reads the secrets bundle of a Cluster, and the state of the rotation of its Talos CA.
-func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*secrets.Bundle, secrets.CARotation, error) {
+func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*secrets.Bundle, secrets.Rotation, error) {
 	secret := &corev1.Secret{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret); err != nil {
-		return nil, secrets.CARotation{}, fmt.Errorf("read the secrets bundle of Cluster %s: %w", cluster.Name, err)
+		return nil, secrets.Rotation{}, fmt.Errorf("read the secrets bundle of Cluster %s: %w", cluster.Name, err)
 	}
 
 	bundle, _, err := secrets.FromSecret(secret, clock.RealClock{})
 	if err != nil {
-		return nil, secrets.CARotation{}, err
+		return nil, secrets.Rotation{}, err
 	}
 
-	rotation, err := secrets.CARotationOf(secret)
+	rotation, err := secrets.RotationOf(secret)
 
 	return bundle, rotation, err
 }

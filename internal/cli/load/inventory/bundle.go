@@ -23,7 +23,7 @@ type bundle struct {
 	content *secrets.Bundle
 
 	// rotation is the state of the rotation of its Talos CA.
-	rotation secrets.CARotation
+	rotation secrets.Rotation
 
 	// contract is the config contract that was pinned for the cluster, or unset.
 	contract version.Contract
@@ -129,7 +129,7 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) (err 
 		return err
 	}
 
-	if b.rotation, err = secrets.CARotationOf(managed); err != nil {
+	if b.rotation, err = secrets.RotationOf(managed); err != nil {
 		return bundleError(managed.Name, err)
 	}
 

@@ -170,7 +170,7 @@ func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 	}
 
 	input.Bundle = bundle.content
-	input.CARotation = bundle.rotation
+	input.Rotation = bundle.rotation
 	input.Contract = contract
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
 	input.Provenance = provenance

@@ -32,12 +32,14 @@ const (
 	Revokes  Kind = "Rotates the Kubernetes CA, which restarts the kubelets, the API servers and the pods in kube-system, " +
 		"cuts all other pods off the Kubernetes API until YOU restart them, makes holders of leases such as kube-vip or Patroni " +
 		"give up their address or role meanwhile, and invalidates all kubeconfigs of Cluster"
-	ShutsDown  Kind = "Stops the workloads and switches off all nodes of Cluster"
-	Shrinks    Kind = "Asks again with the names of the Machines that it deletes from"
-	Interrupts Kind = "Takes the Kubernetes API down during the reboot of the only control-plane node,"
-	Unclear    Kind = "Has an effect that cannot be predicted on"
-	Undoes     Kind = "May revert an edit from another computer, unless the folder includes it, of"
-	Drifted    Kind = "May overwrite a config that was changed from elsewhere, on"
+	Rekeys      Kind = "Replaces keys or tokens, which restarts the API servers and kubelets one at a time, and outdates the backups of the secrets of Cluster"
+	RotatesEtcd Kind = "Rotates the etcd CA, which REBOOTS each control-plane node three times, and invalidates your own etcd certificates for Cluster"
+	ShutsDown   Kind = "Stops the workloads and switches off all nodes of Cluster"
+	Shrinks     Kind = "Asks again with the names of the Machines that it deletes from"
+	Interrupts  Kind = "Takes the Kubernetes API down during the reboot of the only control-plane node,"
+	Unclear     Kind = "Has an effect that cannot be predicted on"
+	Undoes      Kind = "May revert an edit from another computer, unless the folder includes it, of"
+	Drifted     Kind = "May overwrite a config that was changed from elsewhere, on"
 )
 
 // Item is one disruption of one disk, host or cluster.
@@ -84,7 +86,7 @@ func (s Set) String() string {
 		}
 	}
 
-	for _, kind := range []Kind{Formats, Shrinks, Reboots, TakesOut, Interrupts, ShutsDown, Rotates, Revokes, Unclear, Undoes, Drifted} {
+	for _, kind := range []Kind{Formats, Shrinks, Reboots, TakesOut, Interrupts, ShutsDown, Rotates, Revokes, RotatesEtcd, Rekeys, Unclear, Undoes, Drifted} {
 		if subjects := s.Subjects(kind); len(subjects) > 0 {
 			fmt.Fprintf(&text, "  %s %s\n", kind, strings.Join(subjects, ", "))
 		}

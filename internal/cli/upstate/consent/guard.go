@@ -3,6 +3,7 @@
 package consent
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 
@@ -77,7 +78,7 @@ func (g *Guard) needs(before, after runtime.Object) Set {
 		}
 	case *corev1.Secret:
 		if changed, updated := after.(*corev1.Secret); updated && !rotationIn(before).Running() && rotationIn(changed).Running() {
-			needed.Add(RotationOf(rotationIn(changed).CA), g.cluster)
+			needed.addRotation(rotationIn(changed), g.cluster)
 		}
 	}
 
@@ -98,17 +99,22 @@ func (s Set) addCall(before, after *infrastructurev1.TalosHost) {
 	}
 }
 
-// RotationOf returns the disruption that the rotation of a CA causes.
-func RotationOf(ca secrets.CA) Kind {
-	if ca == secrets.KubernetesCA {
-		return Revokes
-	}
-
-	return Rotates
+// RotationOf returns the disruption that the rotation of a secret causes.
+func RotationOf(subject secrets.Subject) Kind {
+	return cmp.Or(map[secrets.Subject]Kind{secrets.TalosCA: Rotates, secrets.KubernetesCA: Revokes, secrets.EtcdCA: RotatesEtcd}[subject], Rekeys)
 }
 
-func rotationIn(bundle *corev1.Secret) secrets.CARotation {
-	rotation, _ := secrets.CARotationOf(bundle) // No rotation runs from an invalid state.
+// addRotation adds what a rotation disrupts. The end of a restore was agreed with the restore.
+func (s Set) addRotation(rotation secrets.Rotation, cluster string) {
+	for _, subject := range rotation.Subjects() {
+		if subject != secrets.RestoredData {
+			s.Add(RotationOf(subject), cluster)
+		}
+	}
+}
+
+func rotationIn(bundle *corev1.Secret) secrets.Rotation {
+	rotation, _ := secrets.RotationOf(bundle) // No rotation runs from an invalid state.
 
 	return rotation
 }

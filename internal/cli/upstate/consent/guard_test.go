@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
@@ -33,7 +34,7 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 
 		return m
 	}
-	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
+	rotating := &corev1.Secret{Data: map[string][]byte{secrets.RotationKey: fmt.Appendf(nil, `{"phase":%q}`, phases.Drop)}}
 
 	guard := consent.NewGuard("lab")
 	admitted := func() map[string]bool {

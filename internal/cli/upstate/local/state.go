@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/load/secretsfile"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/checkout"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 )
 
 // Format is the version of the state directory's layout. Raise it with a migration when an older release could not use
@@ -58,6 +60,9 @@ type Record struct {
 	// Foreign is true from when the state was read from the cluster until the user has accepted a run with it.
 	Foreign bool `json:"foreign,omitempty"`
 
+	// Addresses are those of the folder's hosts, by which the state is found after an edit of the endpoint.
+	Addresses []string `json:"addresses,omitempty"`
+
 	// Objects are those that were applied, or were about to be.
 	Objects []Entry `json:"objects,omitempty"`
 
@@ -89,8 +94,9 @@ type State struct {
 }
 
 // Find reads the state of a Cluster, and creates nothing. The directory depends on the Cluster's name and endpoint, so
-// all copies of its folder share it. version is that of this binary.
-func Find(cluster *clusterv1.Cluster, version string) (*State, error) {
+// all copies of its folder share it. It stays when the endpoint moves, and then has some of the hosts' addresses. version
+// is that of this binary.
+func Find(cluster *clusterv1.Cluster, version string, addresses ...string) (*State, error) {
 	root := os.Getenv("XDG_STATE_HOME")
 	if !filepath.IsAbs(root) {
 		home, err := os.UserHomeDir()
@@ -104,7 +110,32 @@ func Find(cluster *clusterv1.Cluster, version string) (*State, error) {
 	name := strings.Join([]string{cluster.Namespace, cluster.Name, cluster.Spec.ControlPlaneEndpoint.Host}, "_")
 	state := &State{Dir: filepath.Join(root, "ichor", strings.NewReplacer("/", "-", ":", "-").Replace(name)), version: version}
 
-	return state, state.read()
+	if err := state.read(); err != nil || state.Created {
+		return state, err
+	}
+
+	for _, dir := range state.Siblings() {
+		moved := &State{Dir: dir, version: version}
+		if err := moved.read(); slices.ContainsFunc(moved.Addresses, func(address string) bool { return slices.Contains(addresses, address) }) {
+			return moved, err
+		}
+	}
+
+	return state, nil
+}
+
+const endpointFile = "endpoint"
+
+// Endpoint returns the one that the nodes used during the last run. It is the zero value if that is unknown.
+func (s *State) Endpoint() clusterv1.APIEndpoint {
+	content, _ := os.ReadFile(s.Path(endpointFile)) // It only saves an attempt.
+
+	return apiendpoint.Parse(string(content))
+}
+
+// SetEndpoint stores the result of Endpoint.
+func (s *State) SetEndpoint(endpoint clusterv1.APIEndpoint) error {
+	return s.Write(endpointFile, []byte(apiendpoint.URL(endpoint)))
 }
 
 // Siblings returns the other state directories for this Cluster's name, which have another endpoint.

@@ -105,3 +105,21 @@ func TestSiblingsListsStatesOfTheSameClusterWithAnotherEndpoint(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(state.Siblings()).To(ConsistOf(filepath.Join(root, "ichor", "default_lab_192.0.2.10")))
 }
+
+func TestStateIsFoundByItsHostsAfterAnEditOfTheEndpoint(t *testing.T) {
+	g := NewWithT(t)
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+
+	state, err := Find(cluster, "v0.2.0")
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(os.MkdirAll(state.Dir, 0o700)).To(Succeed())
+
+	state.Record = Record{Created: true, Addresses: []string{"192.0.2.11", "192.0.2.12"}}
+	g.Expect(state.Save()).To(Succeed())
+
+	moved := cluster.DeepCopy()
+	moved.Spec.ControlPlaneEndpoint.Host = "api.example.com"
+
+	g.Expect(Find(moved, "v0.2.0", "192.0.2.12", "192.0.2.13")).To(HaveField("Dir", state.Dir))
+	g.Expect(Find(moved, "v0.2.0", "198.51.100.11")).To(HaveField("Created", false), "it is another cluster of that name")
+}

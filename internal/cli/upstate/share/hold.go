@@ -369,7 +369,7 @@ func (s *Session) snapshot(ctx context.Context) (*local.Archive, *clusterv1.Clus
 	cluster := &clusterv1.Cluster{}
 	err = reader.Get(ctx, client.ObjectKeyFromObject(s.Cluster), cluster)
 
-	return &local.Archive{Record: record, Objects: objects}, cluster, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
+	return &local.Archive{Record: record, Objects: objects}, cluster, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader), s.followEndpoint(cluster))
 }
 
 // announced returns the writes that the webhook has passed to Announce, and that have not reached etcd yet. It forgets

@@ -58,14 +58,14 @@ func (s *Session) readSecret(ctx context.Context, objects client.Reader, name st
 }
 
 // readCA returns the issuing Kubernetes CA. In a rotation, the bundle has the new CA before Secret <cluster>-ca does.
-func (s *Session) readCA(ctx context.Context, objects client.Reader) (statekey.CA, secrets.CARotation, error) {
+func (s *Session) readCA(ctx context.Context, objects client.Reader) (statekey.CA, secrets.Rotation, error) {
 	if bundle, rotation, err := analysis.ReadBundle(ctx, objects, s.Cluster); err == nil && rotation.KubernetesRequest != "" {
 		return *bundle.Certs.K8s, rotation, nil
 	}
 
 	stored, err := s.readSecret(ctx, objects, secret.Name(s.Cluster.Name, secret.ClusterCA))
 
-	return statekey.CAOf(stored), secrets.CARotation{}, err
+	return statekey.CAOf(stored), secrets.Rotation{}, err
 }
 
 // chooseKey selects the key that encrypts the shared state, for the cluster's current Kubernetes CA, and saves it in
@@ -116,7 +116,7 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 
 // followRotation replaces the key during or after a rotation of the Kubernetes CA, so that the old secrets file opens
 // no state that holds the new CA. It tells the user to replace that file.
-func (s *Session) followRotation(ca statekey.CA, rotation secrets.CARotation, givenIsOlder bool) {
+func (s *Session) followRotation(ca statekey.CA, rotation secrets.Rotation, givenIsOlder bool) {
 	if rotation.KubernetesRequest == "" {
 		return
 	}

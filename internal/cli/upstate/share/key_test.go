@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -68,8 +69,8 @@ func TestOldSecretsFileOpensNothingThatARotationCreates(t *testing.T) {
 
 	var copies [][]byte
 
-	for stored.Annotations[secrets.KubernetesCA.FinishedAnnotation()] == "" {
-		stored = nodeopstest.Must(secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
+	for stored.Annotations[controlplanev1.RotatedKubernetesCAAnnotation] == "" {
+		stored = nodeopstest.Must(secrets.AdvanceRotation(stored, secrets.Requesting(secrets.KubernetesCA, "1"), clock.RealClock{}))
 
 		// Each step has its own run, which is still given the old file.
 		run := &Session{State: first.State, Cluster: first.Cluster, Given: oldFile, key: nodeopstest.Must(readKey(first.State))}

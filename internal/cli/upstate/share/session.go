@@ -12,6 +12,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -67,6 +68,9 @@ type Session struct {
 	// access reaches all API servers. It differs from the key's CA during a rotation, or if the key predates the last one.
 	access statekey.CA
 
+	// endpoint is the one that the nodes use, which differs from the folder's during a move. It is nil if that is unknown.
+	endpoint atomic.Pointer[clusterv1.APIEndpoint]
+
 	// found is what the cluster had before this command wrote to it. It is nil if that is unknown.
 	found *workload.Holding
 
@@ -93,16 +97,7 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	s.archive = nil
 	s.otherCA = false
 
-	if first := cmp.Or(s.key, s.Given); first != nil {
-		s.readFirst(ctx, first)
-
-		// The cluster may have been created again, or another computer may have rotated its CA.
-		tried := s.Given.IsFor(first.CA) && s.Given.SealsLike(first)
-
-		if s.found == nil && s.Given != nil && !tried {
-			s.readFirst(ctx, s.Given)
-		}
-	}
+	s.readAtEitherEndpoint(ctx)
 
 	if s.found == nil {
 		if s.otherCA {
@@ -122,6 +117,19 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	}
 
 	return nil
+}
+
+func (s *Session) readWithEitherKey(ctx context.Context) {
+	if first := cmp.Or(s.key, s.Given); first != nil {
+		s.readFirst(ctx, first)
+
+		// The cluster may have been created again, or another computer may have rotated its CA.
+		tried := s.Given.IsFor(first.CA) && s.Given.SealsLike(first)
+
+		if s.found == nil && s.Given != nil && !tried {
+			s.readFirst(ctx, s.Given)
+		}
+	}
 }
 
 // readFirst sets found with the first of the key's CAs that works. It returns no error, because Hold reports that.
@@ -156,7 +164,7 @@ func (s *Session) read(ctx context.Context, ca statekey.CA, timeout time.Duratio
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	c, err := s.Connect(s.Cluster, ca)
+	c, err := s.Connect(s.atEndpoint(), ca)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -302,7 +310,7 @@ func (s *Session) Current() (objects local.Objects, cluster client.Client, known
 		return nil, nil, false
 	}
 
-	cluster, err := s.Connect(s.Cluster, s.access)
+	cluster, err := s.Connect(s.atEndpoint(), s.access)
 
 	return s.archive.Objects, cluster, err == nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
@@ -43,7 +44,7 @@ func (p *Prober) ownAPIServer(ctx context.Context) (*workload.APIServer, error) 
 // isEndpoint returns a test for whether an address is that of the control-plane endpoint.
 func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 	// A name that the manager cannot resolve matches no address.
-	addresses, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", p.scope.Cluster.Spec.ControlPlaneEndpoint.Host)
+	addresses, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", apiendpoint.InUse(p.scope.Cluster).Host)
 
 	return func(address netip.Addr) bool {
 		return slices.ContainsFunc(addresses, func(each netip.Addr) bool { return each.Unmap() == address })
@@ -71,7 +72,7 @@ func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	}
 
 	if slices.ContainsFunc(own.Configured, isEndpoint) || slices.ContainsFunc(p.otherControlPlanes(), configuresIt) {
-		return health.Fails("the node can no longer hold the virtual IP %s, which is the control-plane endpoint", p.scope.Cluster.Spec.ControlPlaneEndpoint.Host), nil
+		return health.Fails("the node can no longer hold the virtual IP %s, which is the control-plane endpoint", apiendpoint.InUse(p.scope.Cluster).Host), nil
 	}
 
 	return health.Check{}, nil
@@ -84,7 +85,7 @@ func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 		return health.Check{}, err
 	}
 
-	endpoint := p.scope.Cluster.Spec.ControlPlaneEndpoint
+	endpoint := apiendpoint.InUse(p.scope.Cluster)
 	port := p.Node.APIServerPort
 	others := p.otherControlPlanes()
 

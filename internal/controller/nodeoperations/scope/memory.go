@@ -45,12 +45,20 @@ type Memory struct {
 	// RestartsFailing holds when a CA rotation first failed to restart each workload. Only the scheduler's reconcile uses it.
 	RestartsFailing map[nodeops.Workload]time.Time
 
+	// Rewritten is how far a rotation has rewritten the Secrets. Only the scheduler's reconcile uses it too.
+	Rewritten Position
+
 	mu       sync.Mutex
 	results  map[string]Result
 	unjoined map[string]UnjoinedNode
 	states   map[string]decodedState
 	delays   map[string]nodeops.Delay
 	changes  Changes
+}
+
+// Position is a place in a list. It is valid for one version of the bundle Secret.
+type Position struct {
+	Version, Continue string
 }
 
 // Changes are what the scheduler has yet to see: the Machines with a new object or Result, and any new shared input.

@@ -90,9 +90,9 @@ type Connection struct {
 	Talos  *talos.Nodes
 	Bundle *secrets.Bundle
 
-	// BundleSecret is what Bundle and CARotation were read from.
+	// BundleSecret is what Bundle and Rotation were read from.
 	BundleSecret *corev1.Secret
-	CARotation   secrets.CARotation
+	Rotation     secrets.Rotation
 
 	// Revision identifies the inputs that Machines share. Referenced are the Secrets and ConfigMaps among them.
 	Revision   nodeops.Revision

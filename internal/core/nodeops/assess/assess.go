@@ -119,6 +119,10 @@ func newAssessor(subject Subject) *assessor {
 		a.Problem = nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to read the node's config: %v", err)
 	}
 
+	a.Endpoint = a.active.Endpoint()
+	a.KubeSpan = a.active.UsesKubeSpan()
+	a.InContainer = a.Node.Platform == "container"
+
 	return a
 }
 

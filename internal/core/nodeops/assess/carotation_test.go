@@ -29,7 +29,7 @@ func nodeRunningBundle(secret *corev1.Secret, controlPlane bool) *assess.Subject
 	bundle, rotation := nodeopstest.OpenBundle(secret)
 
 	s := upToDate(bundle)
-	s.Input.CARotation = rotation
+	s.Input.Rotation = rotation
 	s.Input.Machine.ControlPlane = controlPlane
 	bootWithDesiredConfig(s)
 
@@ -47,7 +47,7 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 
 		for phase := range 3 {
 			secret = nodeopstest.NextCAPhase(secret, request)
-			s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(secret)
+			s.Input.Bundle, s.Input.Rotation = nodeopstest.OpenBundle(secret)
 
 			got := assess.Assess(*s)
 			if work := got.Work; work.Purpose != nodeops.PurposeRotateCA || !work.Light() || work.Reverts() {
@@ -67,7 +67,7 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 func TestIssuingCAIsNotReplacedWithoutThePhaseBefore(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
 	s := nodeRunningBundle(secret, onControlPlane)
-	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, request), request)) // two phases ahead
+	s.Input.Bundle, s.Input.Rotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(nodeopstest.NextCAPhase(secret, request), request)) // two phases ahead
 
 	if got := assess.Assess(*s); got.Work.Pending() || got.Problem.Reason != controlplanev1.ConfigNotApplicableReason {
 		t.Errorf("work %q, problem %v", got.Work.Summary, got.Problem)
@@ -82,7 +82,7 @@ func TestPendingConfigChangeIsAnOperationOfItsOwnBeforeACAPhase(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
 	s := nodeRunningBundle(secret, onWorker)
 	s.Node.Active = withDebug(s.Node.Active) // the other change is to remove this
-	s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, request))
+	s.Input.Bundle, s.Input.Rotation = nodeopstest.OpenBundle(nodeopstest.NextCAPhase(secret, request))
 
 	first := assess.Assess(*s)
 	if first.Work.Purpose == nodeops.PurposeRotateCA || first.Work.Summary != "apply config changes at Config:/debug" {
@@ -114,7 +114,7 @@ func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 // kubernetesPhases returns a bundle Secret before a rotation of the Kubernetes CA, and in each of its phases.
 func kubernetesPhases() []*corev1.Secret {
 	next := func(secret *corev1.Secret) *corev1.Secret {
-		return must(secrets.AdvanceCARotation(secret, secrets.CAStep{CA: secrets.KubernetesCA, Request: request}, clock.RealClock{}))
+		return must(secrets.AdvanceRotation(secret, secrets.Requesting(secrets.KubernetesCA, request), clock.RealClock{}))
 	}
 
 	first := nodeopstest.NewBundleSecret()
@@ -140,7 +140,7 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 				s.Input.ClusterConfig.Spec.Talos.Version = talos
 				s.Input.Contract = must(version.ParseTalos(talos)).Contract()
 				s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
-				s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(phases[desired])
+				s.Input.Bundle, s.Input.Rotation = nodeopstest.OpenBundle(phases[desired])
 
 				return s
 			}

@@ -127,7 +127,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	}
 
 	a.Config = config
-	if a.rotatesCA(stage) {
+	if a.onlyRotates(stage) {
 		return a.rotationWork(stage, config), nil
 	}
 

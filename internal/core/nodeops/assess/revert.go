@@ -42,7 +42,7 @@ func (a *assessor) takeBack() {
 		return
 	}
 
-	target, staying := configchange.Revert(a.active, a.withCurrentCAs(previous), a.running, a.facts())
+	target, staying := configchange.Revert(a.active, a.withCurrentSecrets(previous), a.running, a.facts())
 	a.Irreversible = prose.Names(staying.Paths())
 
 	changes := configchange.Diff(a.active, target, a.running, a.facts())

@@ -17,6 +17,7 @@ import (
 func (a *assessor) facts() configchange.Node {
 	facts := a.Node.Facts()
 	facts.Disks = a.Disks
+	facts.Rotating = configchange.FieldsOf(a.rotating()...)
 	facts.GivenUp = a.Node.Volumes.GivenUp(consents.Read(a.Annotations))
 
 	return facts

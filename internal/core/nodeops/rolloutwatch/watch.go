@@ -430,7 +430,7 @@ func (v Verdict) NeverUndoes(work *nodeops.Work) bool {
 // that can harm pods and could still be taken back. An empty settings.Image means that the pod is disabled.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
 	neverUndone := work.Urgent() || v.NeverUndoes(work) || v.Insisted
-	harmless := work.LowRisk || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage
+	harmless := work.LowRisk || work.Rotates() || work.Purpose == nodeops.PurposeInstallerImage
 	riskyChange := work.Kind == nodeops.KindConfig && !neverUndone && !harmless
 
 	return settings.Image != "" && (work.Kind == nodeops.KindUpgrade || riskyChange)

@@ -284,6 +284,8 @@ func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():
 		return tierAfterWorkers // kubelets must get a new Kubernetes CA before the API servers
+	case m.ControlPlane && s.isLastWithOldJoinToken(m):
+		return tierAfterWorkers
 	case m.ControlPlane:
 		return tierControlPlane
 	case s.Spec.Order.Canary == controlplanev1.CanaryPerPool && !s.proofs[m.Proof(m.Work().Signature)]:

@@ -5,7 +5,6 @@ package schedule
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -450,42 +449,4 @@ func (s *scheduler) mayReopenGates(m queued) bool {
 // AwaitsOpenGates reports whether the gates have yet to be seen open after the latest config change of any node.
 func (c *Input) AwaitsOpenGates() bool {
 	return len(c.Spec.Gates) > 0 && slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.State.History.ConfigChangedAt.After(c.GatesOpenAt) })
-}
-
-// tierAfterWorkers is the control plane's tier while the Kubernetes CA is rotated.
-const tierAfterWorkers = math.MaxInt
-
-// trustdUpdated makes workers wait for the control plane in a rotation of the Talos CA. A worker requests its new
-// certificate and CAs from any control-plane node, and keeps the response for hours.
-func (s *scheduler) trustdUpdated(m queued) nodeops.Blocker {
-	rotatesTalosCA := m.Work().Purpose == nodeops.PurposeRotateCA && !m.Work().RotatesKubernetesCA()
-
-	if rotatesTalosCA && !m.ControlPlane && s.controlPlaneOutdated != "" {
-		return nodeops.Queued("control-plane Machine %s goes first", s.controlPlaneOutdated)
-	}
-
-	return nodeops.Blocker{}
-}
-
-// kubeletsUpdated makes the control plane wait for the workers in a rotation of the Kubernetes CA. A kubelet keeps its
-// client certificate until its own node drops the old CA, so an API server must not drop it first. Source: Talos,
-// refreshKubeletCerts in controllers/k8s/kubelet_service.go.
-func (s *scheduler) kubeletsUpdated(m queued) nodeops.Blocker {
-	if m.tier != tierAfterWorkers || s.completesCASwitch(m) {
-		return nodeops.Blocker{}
-	}
-
-	for _, other := range s.queue {
-		if !other.ControlPlane && !other.Deleting && (other.Leased || !other.Assessment.InSync) {
-			return goesFirst(other.Name)
-		}
-	}
-
-	return nodeops.Blocker{}
-}
-
-// completesCASwitch reports whether the work gives a control-plane node the Kubernetes CAs that another already has.
-// Such work must not wait: while the API servers differ, no pod can reach all of them, which may itself close a gate.
-func (s *scheduler) completesCASwitch(m queued) bool {
-	return m.tier == tierAfterWorkers && slices.ContainsFunc(s.queue, func(other queued) bool { return other.ControlPlane && other.Assessment.InSync })
 }

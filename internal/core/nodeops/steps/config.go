@@ -246,7 +246,7 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 
 	// The manager may depend on this control-plane node. A change that may have stopped it gets no second attempt.
 	s := o.State.WithRetry(o.State.Record.Work)
-	harmless := s.Record.Work.Reverts() || s.Record.Work.Purpose == nodeops.PurposeRotateCA
+	harmless := s.Record.Work.Reverts() || s.Record.Work.Rotates()
 	mayHaveStoppedManager := o.Disruption.ControlPlane && !harmless && !o.ExternalManager
 
 	if mayHaveStoppedManager || s.History.Retries.Count >= maxUnconfirmed {

@@ -69,6 +69,10 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.WarnedAt = nodeops.Stamp(o.Now)
 	}
 
+	if work.JoinToken != "" && nodeops.Hash(o.Node.Active) == work.ConfigHash {
+		s.History.JoinToken = work.JoinToken
+	}
+
 	// ConfigChangedAt lets a later revert pass closed gates, because this change may have closed them. A revert without
 	// a reboot does not set it, so that it cannot get a reboot past the gates.
 	reachedNode := previous.Trial != nil && s.History.AppliedConfig == work.ConfigHash

@@ -12,7 +12,7 @@ import (
 // trialOf returns the trial that the work starts or continues, or nil for work that is never taken back. A later stage
 // of a change inherits the rollout and the last good config from the stage before it.
 func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
-	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
+	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Rotates() || work.Purpose == nodeops.PurposeInstallerImage {
 		return nil
 	}
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/siderolabs/crypto/x509"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
@@ -80,12 +81,12 @@ func withKey(template stdx509.Certificate, key *ecdsa.PrivateKey) (*x509.Certifi
 }
 
 // AwaitsSwitch reports whether the new Kubernetes CA issues, but may not have reached all API servers and new pods.
-func (r CARotation) AwaitsSwitch() bool {
-	return r.CA == KubernetesCA && r.Phase == CAIssue && r.Switched.IsZero()
+func (r Rotation) AwaitsSwitch() bool {
+	return r.Subject == KubernetesCA && r.Phase == phases.Issue && r.Switched.IsZero()
 }
 
 // TrustedKubernetesCAs returns the PEM certificates that a client needs to reach every API server, issuing one first.
-func (r CARotation) TrustedKubernetesCAs(issuing []byte) []byte {
+func (r Rotation) TrustedKubernetesCAs(issuing []byte) []byte {
 	if accepted := r.AcceptedFor(KubernetesCA); len(accepted) > 0 {
 		return slices.Concat(issuing, []byte("\n"), accepted)
 	}
@@ -93,13 +94,15 @@ func (r CARotation) TrustedKubernetesCAs(issuing []byte) []byte {
 	return issuing
 }
 
-// Outdates reports whether an object is the cluster's Secret <cluster>-ca, with a CA that a rotation has replaced.
-func (r CARotation) Outdates(cluster string, object *corev1.Secret) bool {
-	return len(r.FormerKubernetesCAs) > 0 && object.Name == cluster+kubernetesCASuffix && r.HasReplaced(Fingerprints(object.Data[corev1.TLSCertKey]))
+// Outdates reports whether an object is one of the cluster's AuthorityNames, with a value that a rotation has replaced.
+func (r Rotation) Outdates(cluster string, object *corev1.Secret) bool {
+	value := Value{Crt: object.Data[corev1.TLSCertKey], Key: object.Data[corev1.TLSPrivateKeyKey]}
+
+	return len(r.Replaced) > 0 && slices.Contains(AuthorityNames(cluster), object.Name) && slices.Contains(r.Replaced, value.fingerprint())
 }
 
 // CheckSupplied is like the package's CheckSupplied, but accepts a CA Secret that a rotation has not updated yet.
-func (r CARotation) CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
+func (r Rotation) CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
 	current := slices.DeleteFunc(slices.Clone(supplied), func(object *corev1.Secret) bool { return r.Outdates(cluster, object) })
 
 	return CheckSupplied(bundle, cluster, current...)

@@ -12,7 +12,7 @@ import (
 )
 
 // ReviewTalosconfig is like the package's function, but also renews a talosconfig that trusts the wrong set of CAs.
-func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
+func (r Rotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
 	review := ReviewTalosconfig(object, cluster, bundle, now)
 	if review.Renew || review.Foreign || !r.Started() {
 		return review
@@ -31,7 +31,7 @@ func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bun
 }
 
 // Trusting returns the talosconfig with the second Talos CA of a running rotation added to the CAs that it trusts.
-func (r CARotation) Trusting(talosconfig []byte, cluster string) ([]byte, error) {
+func (r Rotation) Trusting(talosconfig []byte, cluster string) ([]byte, error) {
 	if len(r.AcceptedFor(TalosCA)) == 0 {
 		return talosconfig, nil
 	}

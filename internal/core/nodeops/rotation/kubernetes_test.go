@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package carotation_test
+package rotation_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
@@ -17,19 +19,19 @@ import (
 
 const restartTimeout = 5 * time.Minute
 
-// rotation is a fleet whose nodes all have one phase of a CA rotation.
-type rotation struct {
+// fixture is a fleet whose nodes all have one phase of a CA rotation.
+type fixture struct {
 	*nodeopstest.Fleet
-	carotation.Rotation
+	rotation.Rotation
 
-	pods  carotation.Pods
-	trust map[string]carotation.Trust
+	pods  rotation.Pods
+	trust map[string]rotation.Trust
 }
 
 // newRotation returns a requested rotation of the Talos CA, in which every node has the same trust.
-func newRotation(trust carotation.Trust) *rotation {
-	r := &rotation{Fleet: nodeopstest.NewFleet(), trust: map[string]carotation.Trust{}}
-	r.Rotation = carotation.Rotation{Request: "1", Trust: func() map[string]carotation.Trust { return r.trust }}
+func newRotation(trust rotation.Trust) *fixture {
+	r := &fixture{Fleet: nodeopstest.NewFleet(), trust: map[string]rotation.Trust{}}
+	r.Rotation = rotation.Rotation{Subjects: []secrets.Subject{secrets.TalosCA}, Trust: func() map[string]rotation.Trust { return r.trust }}
 	r.Each("", func(m *nodeops.Machine) {
 		m.Assessment.InSync = true
 		r.trust[m.Name] = trust
@@ -38,35 +40,35 @@ func newRotation(trust carotation.Trust) *rotation {
 	return r
 }
 
-func kubernetesRotation(phase secrets.CAPhase) *rotation {
-	k := newRotation(carotation.Trust{Accepted: []string{"new"}})
-	k.CA = secrets.KubernetesCA
-	k.Pods = func() carotation.Pods { return k.pods }
-	k.State = secrets.CARotation{CA: secrets.KubernetesCA, Phase: phase, New: "new", Replaced: []string{"old"}}
+func kubernetesRotation(phase phases.Phase) *fixture {
+	k := newRotation(rotation.Trust{Accepted: []string{"new"}})
+	k.Subjects = []secrets.Subject{secrets.KubernetesCA}
+	k.Pods = func() rotation.Pods { return k.pods }
+	k.State = secrets.Rotation{Subject: secrets.KubernetesCA, Progress: phases.Progress{Phase: phase}, New: "new", Replaced: []string{"old"}}
 
 	return k
 }
 
-func (k *rotation) decide() carotation.Decision {
-	return carotation.Decide(&k.Input, &k.Rotation)
+func (k *fixture) decide() rotation.Decision {
+	return rotation.Decide(&k.Input, &k.Rotation)
 }
 
 // Each case adds one obstacle to a Kubernetes CA rotation that could otherwise advance from the given phase. The
 // rotation must then wait, with a message that contains the case's key.
 func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 	for message, test := range map[string]struct {
-		phase  secrets.CAPhase // empty before the first
-		change func(*rotation)
+		phase  phases.Phase // empty before the first
+		change func(*fixture)
 	}{
-		"Ichor runs in this cluster":  {change: func(k *rotation) { k.SelfHosted = true }},
-		"rotate-server-certificates":  {change: func(k *rotation) { k.trust["cp1"] = carotation.Trust{SignedKubelet: true} }},
-		"kubeconfig Secret":           {phase: secrets.CAAccept, change: func(k *rotation) { k.KubeconfigDue = true }},
-		"to publish the new CA":       {phase: secrets.CAIssue, change: func(k *rotation) { k.pods.Published = []string{"old"} }},
-		"API server: no response":     {phase: secrets.CAIssue, change: func(k *rotation) { k.pods.Unreadable = "no response" }},
-		"operations on cp1":           {phase: secrets.CAIssue, change: func(k *rotation) { k.Get("cp1").Leased = true }},
-		"b1: its node is unavailable": {phase: secrets.CADrop, change: func(k *rotation) { k.Get("b1").Unavailable = true }},
-		"cluster's API server":        {phase: secrets.CADrop, change: func(k *rotation) { k.Disconnected = true }},
-		"spec.acceptedCAsSecretRef":   {phase: secrets.CADrop, change: func(k *rotation) { k.trust["cp1"] = carotation.Trust{Accepted: []string{"old"}} }},
+		"Ichor runs in this cluster":  {change: func(k *fixture) { k.SelfHosted = true }},
+		"rotate-server-certificates":  {change: func(k *fixture) { k.trust["cp1"] = rotation.Trust{SignedKubelet: true} }},
+		"kubeconfig Secret":           {phase: phases.Accept, change: func(k *fixture) { k.KubeconfigDue = true }},
+		"to publish the new CA":       {phase: phases.Issue, change: func(k *fixture) { k.pods.Published = []string{"old"} }},
+		"API server: no response":     {phase: phases.Issue, change: func(k *fixture) { k.pods.Unreadable = "no response" }},
+		"operations on cp1":           {phase: phases.Issue, change: func(k *fixture) { k.Get("cp1").Leased = true }},
+		"b1: its node is unavailable": {phase: phases.Drop, change: func(k *fixture) { k.Get("b1").Unavailable = true }},
+		"cluster's API server":        {phase: phases.Drop, change: func(k *fixture) { k.Disconnected = true }},
+		"spec.acceptedCAsSecretRef":   {phase: phases.Drop, change: func(k *fixture) { k.trust["cp1"] = rotation.Trust{Accepted: []string{"old"}} }},
 	} {
 		t.Run(message, func(t *testing.T) {
 			k := kubernetesRotation(test.phase)
@@ -85,9 +87,9 @@ func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 // network go first, because the others may depend on them. A rollout that never completes delays the rotation only
 // until restartTimeout.
 func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) {
-	k := kubernetesRotation(secrets.CAIssue)
+	k := kubernetesRotation(phases.Issue)
 	k.State.Switched = k.Now // all API servers have just switched to the new CA
-	k.pods.System = []carotation.SystemWorkload{
+	k.pods.System = []rotation.SystemWorkload{
 		{Workload: nodeops.Workload{Name: "coredns"}, Complete: true, Restarted: k.Now.Add(-time.Hour)},
 		{Workload: nodeops.Workload{Name: "kube-proxy"}, Complete: true, HostNetwork: true},
 	}
@@ -112,29 +114,37 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 	check.EqualIn(t, "it advances although CoreDNS never completes", true, k.decide().Advance)
 }
 
-// The spec requests a rotation of both CAs, but only one may run at a time. Next takes the stored state, in which
-// Request and KubernetesRequest are the values that have already been served.
+// due names the subjects of each rotation that could run next, in order.
+func due(state secrets.Rotation, tcp *controlplanev1.TalosControlPlane) string {
+	return fmt.Sprint(rotation.Candidates(&nodeopstest.NewFleet().Input, &rotation.Rotation{State: state}, tcp))
+}
+
+// The spec requests a rotation of both CAs, but only one may run at a time. In the stored state, Request and
+// KubernetesRequest are the values that have already been served.
 func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 	both := &controlplanev1.TalosControlPlane{}
-	both.Spec.Rotate = controlplanev1.RotateSpec{TalosCA: "t", KubernetesCA: "k"}
+	check.EqualIn(t, "none is requested", "[]", due(secrets.Rotation{}, both))
 
-	check.EqualIn(t, "the Talos CA goes first", secrets.TalosCA, carotation.Next(secrets.CARotation{}, both).CA)
-	check.EqualIn(t, "the Kubernetes CA follows once that is done", secrets.KubernetesCA, carotation.Next(secrets.CARotation{Request: "t"}, both).CA)
-	check.EqualIn(t, "a running rotation finishes first", secrets.KubernetesCA, carotation.Next(secrets.CARotation{CA: secrets.KubernetesCA, Phase: secrets.CADrop}, both).CA)
-	check.EqualIn(t, "none is next once both are served", true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
+	both.Spec.Rotate = controlplanev1.RotateSpec{TalosCA: "t", KubernetesCA: "k"}
+	running := secrets.Rotation{Subject: secrets.KubernetesCA, Progress: phases.Progress{Phase: phases.Drop}}
+
+	check.EqualIn(t, "the Talos CA goes first", "[[Talos CA] [Kubernetes CA]]", due(secrets.Rotation{}, both))
+	check.EqualIn(t, "the Kubernetes CA follows once that is done", "[[Kubernetes CA]]", due(secrets.Rotation{Request: "t"}, both))
+	check.EqualIn(t, "a running rotation finishes first", "[[Kubernetes CA]]", due(running, both))
+	check.EqualIn(t, "none is next once both are served", "[]", due(secrets.Rotation{Request: "t", KubernetesRequest: "k"}, both))
 }
 
 func TestStoredAnnotationRequestsOneRotationLikeItsField(t *testing.T) {
-	served := secrets.CARotation{Request: "t", KubernetesRequest: "k"}
+	served := secrets.Rotation{Request: "t", KubernetesRequest: "k"}
 	tcp := &controlplanev1.TalosControlPlane{}
 	tcp.Annotations = map[string]string{controlplanev1.RotateTalosCAAnnotation: "t", controlplanev1.RotateKubernetesCAAnnotation: "k"}
 
-	check.EqualIn(t, "a pending request is kept", "k", carotation.Next(secrets.CARotation{Request: "t"}, tcp).Request)
-	check.EqualIn(t, "a served one is not repeated", true, carotation.Next(served, tcp) == nil)
+	check.EqualIn(t, "a pending request is kept", "[[Kubernetes CA]]", due(secrets.Rotation{Request: "t"}, tcp))
+	check.EqualIn(t, "a served one is not repeated", "[]", due(served, tcp))
 
 	tcp.Annotations = nil
 	tcp.Spec.Rotate = controlplanev1.RotateSpec{TalosCA: "t", KubernetesCA: "k"}
-	check.EqualIn(t, "nor once its value has moved to the field", true, carotation.Next(served, tcp) == nil)
+	check.EqualIn(t, "nor once its value has moved to the field", "[]", due(served, tcp))
 }
 
 // A Kubernetes CA rotation restarts the workloads in kube-system. If the request to restart one keeps failing, it is
@@ -143,9 +153,9 @@ func TestRejectedRestartOnlyDelaysTheRotation(t *testing.T) {
 	dns := nodeops.Workload{Name: "coredns"}
 	rejected := nodeops.Workload{Name: "agent"}
 
-	k := kubernetesRotation(secrets.CAIssue)
+	k := kubernetesRotation(phases.Issue)
 	k.State.Switched = k.Now.Add(-24 * time.Hour)
-	k.pods.System = []carotation.SystemWorkload{{Workload: dns, Complete: true}, {Workload: rejected, Complete: true, HostNetwork: true}}
+	k.pods.System = []rotation.SystemWorkload{{Workload: dns, Complete: true}, {Workload: rejected, Complete: true, HostNetwork: true}}
 	check.EqualIn(t, "however late, every restart is attempted", []nodeops.Workload{rejected, dns}, k.decide().Restart)
 
 	k.pods.System[0].Restarted = k.Now

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package carotation
+package rotation
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -48,7 +49,7 @@ type SystemWorkload struct {
 
 // decide returns the next step for the pods once the control plane has the new Kubernetes CA: wait until new pods get
 // that CA, record the time of the switch, and restart the workloads in kube-system. Then it returns the zero value.
-func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
+func (p Pods) decide(state secrets.Rotation, now time.Time) Decision {
 	switch {
 	case p.Unreadable != "":
 		return waitingFor("the workload cluster's API server: " + p.Unreadable)
@@ -104,7 +105,7 @@ func (p Pods) restart(switched, now time.Time) Decision {
 	return decision
 }
 
-func stalePodsWarning(state secrets.CARotation) string {
+func stalePodsWarning(state secrets.Rotation) string {
 	if state.StalePods == "" {
 		return ""
 	}
@@ -121,13 +122,13 @@ func controlPlaneUpdated(c *schedule.Input) bool {
 	return slices.ContainsFunc(c.Machines, isControlPlane) && !slices.ContainsFunc(c.Machines, lags)
 }
 
-// unavailableNodes describes the unavailable nodes during a rotation of the Kubernetes CA, or returns "". Such a node's
-// kubelet has not shown that it works with the current phase.
+// unavailableNodes describes the unavailable nodes, or returns "". Such a node's kubelet has not shown that it works with
+// the current phase. The Talos CA does not concern it.
 func unavailableNodes(c *schedule.Input, r *Rotation) string {
 	var problems []string
 
 	for i := range c.Machines {
-		if m := &c.Machines[i]; m.Unavailable && r.CA == secrets.KubernetesCA {
+		if m := &c.Machines[i]; m.Unavailable && !r.Has(secrets.TalosCA) {
 			problems = append(problems, "Machine "+m.Name+": its node is unavailable")
 		}
 	}
@@ -137,11 +138,11 @@ func unavailableNodes(c *schedule.Input, r *Rotation) string {
 
 // BeforeSwitch reports whether the Kubernetes CA is to be rotated, and no API server uses the new one yet.
 func (r *Rotation) BeforeSwitch() bool {
-	return r.CA == secrets.KubernetesCA && (!r.State.Running() || r.State.Phase == secrets.CAAccept)
+	return r.Has(secrets.KubernetesCA) && (!r.State.Running() || r.State.Phase == phases.Accept)
 }
 
 // signedKubeletObstacle blocks the rotation while a control-plane kubelet has a serving certificate from the old CA.
-// Talos verifies its kubelet with the issuing CA alone, so in CAIssue the node would never be ready. Source: Talos,
+// Talos verifies its kubelet with the issuing CA alone, so in phases.Issue the node would never be ready. Source: Talos,
 // controllers/k8s/kubelet_static_pod.go.
 func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trust) string {
 	var names []string
@@ -162,8 +163,8 @@ func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trus
 
 // kubernetesLag returns what a node lacks for the current phase of a Kubernetes CA rotation, or "". Only dropping the
 // old CA needs a check: in the other phases, the node's operation has already waited for its components to restart.
-func (t Trust) kubernetesLag(state secrets.CARotation) string {
-	if state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted) {
+func (t Trust) kubernetesLag(state secrets.Rotation) string {
+	if state.Phase == phases.Drop && state.HasReplaced(t.Accepted) {
 		return "it still accepts the old CA; if spec.acceptedCAsSecretRef of the TalosClusterConfig lists that CA, remove it there"
 	}
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package carotation_test
+package rotation_test
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
@@ -63,7 +63,7 @@ type caWorld struct {
 	nodes   []*caNode
 
 	secret   *corev1.Secret
-	rotation secrets.CARotation
+	rotation secrets.Rotation
 
 	// stored is what the Secret holds now, and cached what a stale cache may still hold.
 	stored, cached, talosconfig caPair
@@ -97,10 +97,10 @@ func (w *caWorld) machineOf(n *caNode) nodeops.Machine {
 	return m
 }
 
-func (w *caWorld) trust() map[string]carotation.Trust {
-	all := map[string]carotation.Trust{}
+func (w *caWorld) trust() map[string]rotation.Trust {
+	all := map[string]rotation.Trust{}
 	for _, n := range w.nodes {
-		all[n.name] = carotation.Trust{Issuer: n.api.issuing, Accepted: []string{n.api.issuing, n.api.accepted}}
+		all[n.name] = rotation.Trust{Issuer: n.api.issuing, Accepted: []string{n.api.issuing, n.api.accepted}}
 	}
 
 	return all
@@ -119,10 +119,13 @@ func (w *caWorld) pass() {
 		}
 	}
 
-	rotation := &carotation.Rotation{State: w.rotation, Request: w.request, TalosconfigDue: w.talosconfig != w.stored, Trust: w.trust}
-	if carotation.Decide(&c, rotation).Advance {
+	tcp := &controlplanev1.TalosControlPlane{}
+	tcp.Spec.Rotate.TalosCA = w.request
+	r := &rotation.Rotation{Subjects: []secrets.Subject{secrets.TalosCA}, State: w.rotation, TalosconfigDue: w.talosconfig != w.stored, Trust: w.trust}
+
+	if len(rotation.Candidates(&c, r, tcp)) > 0 && rotation.Decide(&c, r).Advance {
 		w.secret = nodeopstest.NextCAPhase(w.secret, w.request)
-		w.rotation = nodeopstest.Must(secrets.CARotationOf(w.secret))
+		w.rotation = nodeopstest.Must(secrets.RotationOf(w.secret))
 		w.cached = w.stored
 		w.stored = caPairOf(w.secret)
 	}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package snapshot
+
+import (
+	"bytes"
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/nacl/secretbox"
+
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// A Secret's value is the prefix, a nonce and the box. Source: Kubernetes, storage/value/encrypt/secretbox.
+const (
+	secretsPrefix   = "/registry/secrets/"
+	secretboxPrefix = "k8s:enc:secretbox:v1:key2:"
+	nonceSize       = 24
+	keySize         = 32
+)
+
+// UndecryptableSecret returns the NAMESPACE/NAME of a Secret in a snapshot file that none of the keys opens, or "". It
+// checks only those that are encrypted as Talos does by default.
+func UndecryptableSecret(file string, keys []secrets.Value) (string, error) {
+	values, err := Values(file, func(key string) bool { return strings.HasPrefix(key, secretsPrefix) })
+
+	for name, value := range values {
+		sealed, usual := bytes.CutPrefix(value, []byte(secretboxPrefix))
+		if usual && !slices.ContainsFunc(keys, func(key secrets.Value) bool { return opens(key, sealed) }) {
+			return strings.TrimPrefix(name, secretsPrefix), nil
+		}
+	}
+
+	return "", err
+}
+
+func opens(key secrets.Value, sealed []byte) bool {
+	raw, err := base64.StdEncoding.DecodeString(string(key.Key))
+	if err != nil || len(raw) != keySize || len(sealed) < nonceSize {
+		return false
+	}
+
+	_, opened := secretbox.Open(nil, sealed[nonceSize:], (*[nonceSize]byte)(sealed), (*[keySize]byte)(raw))
+
+	return opened
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"encoding/base64"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+func TestOnlyTokensOfAnotherKeyAreReissued(t *testing.T) {
+	g := NewWithT(t)
+	signedBy := func(key string) *corev1.Secret {
+		token := base64.RawURLEncoding.EncodeToString([]byte(`{"kid":"`+key+`"}`)) + ".claims.signature"
+
+		return &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: key}, Type: corev1.SecretTypeServiceAccountToken,
+			Data: map[string][]byte{corev1.ServiceAccountTokenKey: []byte(token)},
+		}
+	}
+
+	server := &APIServer{client: fake.NewClientset(signedBy("old"), signedBy("new"))}
+	g.Expect(server.ReissueTokenSecrets(t.Context(), "new")).To(Succeed())
+	g.Expect(server.client.CoreV1().Secrets("shop").Get(t.Context(), "old", metav1.GetOptions{})).To(HaveField("Data", BeEmpty()))
+	g.Expect(server.client.CoreV1().Secrets("shop").Get(t.Context(), "new", metav1.GetOptions{})).To(HaveField("Data", HaveLen(1)))
+}
+
+func TestOnlyTheWholeAddressCountsAsAUseOfAnEndpoint(t *testing.T) {
+	system := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name} }
+
+	for host, used := range map[string]bool{"192.0.2.10": true, "192.0.2.1": false} {
+		g := NewWithT(t)
+		server := &APIServer{client: fake.NewClientset(&appsv1.DaemonSet{ObjectMeta: system("kube-proxy")},
+			&corev1.ConfigMap{ObjectMeta: system("kubeconfig-in-cluster"), Data: map[string]string{"kubeconfig": "server: https://192.0.2.10:6443"}})}
+
+		survey, err := server.Survey(t.Context(), host)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(len(survey.Users) > 0).To(Equal(used))
+
+		g.Expect(server.RestartProxy(t.Context(), host, nodeopstest.Now)).To(Succeed())
+		proxy := nodeopstest.Must(server.client.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(t.Context(), "kube-proxy", metav1.GetOptions{}))
+		g.Expect(len(proxy.Spec.Template.Annotations) > 0).To(Equal(used))
+	}
+}
