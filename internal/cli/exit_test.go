@@ -47,7 +47,7 @@ clusters: [{name: c, cluster: {server: "http://%s"}}]}`
 	for command, want := range map[string]int{
 		"validate": ExitUsage, "render": ExitUsage, "explain --machine w": ExitUsage, "images": ExitUsage, "diff -o markdown": ExitUsage,
 		"plan": ExitUsage, "plan --watch": ExitUsage, "etcd snapshot db": ExitUsage, "etcd restore db": ExitUsage, "uninstall-hooks": ExitUsage,
-		"history": ExitUsage, "storage check --node w --for reboot": ExitUnknown,
+		"history": ExitUsage, "support": ExitUsage, "storage check --node w --for reboot": ExitUnknown,
 	} {
 		t.Run(command, func(t *testing.T) {
 			g := NewWithT(t)

@@ -14,7 +14,7 @@ import (
 
 // lesserRoles are the shipped roles of the commands that need less than the admin's.
 var lesserRoles = map[string]string{
-	"plan": "viewer", "history": "viewer", "ui": "viewer",
+	"plan": "viewer", "history": "viewer", "ui": "viewer", "support": "viewer",
 	"reboot": "operator", "abort": "operator", "retry": "operator", "start": "operator", "end": "operator",
 }
 

@@ -118,6 +118,7 @@ Secrets are never shown unless --show-secrets is given.`,
 		withDir(newPlanCommand(streams)),
 		withDir(newHistoryCommand(streams)),
 		withDir(newUICommand(streams)),
+		withDir(newSupportCommand(version, streams)),
 		newStorageCommand(streams),
 	)
 

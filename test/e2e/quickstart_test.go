@@ -208,7 +208,7 @@ var _ = Describe("The quick start", Ordered, func() {
 	It("collects the files for a bug report, without secrets", func() {
 		user.follow(codeBlocks("docs/troubleshooting.md", "Report a bug", "sh")...)
 
-		report := user.run("cat versions.txt plan.json objects.yaml events.txt")
+		report := user.run("tar -xzOf ichor-support-my-cluster-*.tar.gz")
 		Expect(report).To(And(ContainSubstring("ichor-controlplane-controller-manager"), ContainSubstring("kind: TalosControlPlane")))
 		Expect(report).NotTo(Or(ContainSubstring("PRIVATE KEY"), ContainSubstring("LS0tLS1CRUdJT")), "PEM, also in base64")
 	})

@@ -126,6 +126,7 @@ func TestEachCommandWorksWithItsRoleAndNamesItOtherwise(t *testing.T) {
 	for _, test := range []struct{ command, role, want string }{
 		{"plan", "viewer", "Cluster commands/c:"},
 		{"history", "viewer", "history"},
+		{"support " + filepath.Join(t.TempDir(), "support.tar.gz"), "viewer", "that needs the ClusterRole ichor-controlplane-admin"},
 		{"reboot w", "operator", "Requested a reboot of w"},
 		{"reboot w --cancel", "operator", "Canceled the request to reboot w"},
 		{"abort w", "operator", "Requested an abort"},

@@ -129,8 +129,12 @@ func (s *machineService) Logs(request *machine.LogsRequest, stream machine.Machi
 		return stream.Send(&common.Data{Bytes: []byte(b.machinedLog())})
 	}
 
-	if request.GetDriver() != common.ContainerDriver_CRI || request.GetTailLines() == 0 {
-		return notSimulated("service logs and empty tails")
+	if request.GetTailLines() == 0 {
+		return notSimulated("empty tails")
+	}
+
+	if request.GetDriver() != common.ContainerDriver_CRI {
+		return b.serviceLog(request.GetId(), stream)
 	}
 
 	for name, p := range b.runningPods() {

@@ -32,6 +32,8 @@ type Faults struct {
 
 	// KernelLacks is a sysctl, written with dots, or a kernel module that the node does not have.
 	KernelLacks string
+	// Logged ends the log of each service except machined.
+	Logged string
 
 	// LeaveFails is the message with which EtcdLeaveCluster fails.
 	LeaveFails string

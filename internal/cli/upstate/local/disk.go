@@ -18,6 +18,15 @@ const (
 	leastFreeSpace = 150 << 20
 )
 
+// ManagerLogs returns the paths of the managers' logs in a state directory.
+func ManagerLogs(directory string) (paths []string) {
+	for _, p := range providers {
+		paths = append(paths, filepath.Join(directory, LogDirectory, p.manager+".log"))
+	}
+
+	return paths
+}
+
 // RotateLogs copies each large log to NAME.log.1 and truncates it, which is safe because the processes only append.
 func (s *State) RotateLogs() {
 	entries, _ := os.ReadDir(s.Path(LogDirectory))
