@@ -161,3 +161,34 @@ spec:
       annotations:
         summary: The etcd database of Cluster {{ $labels.cluster }} is near its quota. Check etcdDefragmentation, delete objects, or raise the quota.
         runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/how-to/etcd-size.md#if-the-live-data-is-too-large
+    # These four are for alertmanager.yaml. The label time makes each event an alert of its own.
+    - alert: IchorRolloutStarted
+      expr: count_values by (namespace, cluster) ("time", last_over_time(ichor_rollout_event_timestamp_seconds{event="RolloutStarted"}[10m]) > time() - 600)
+      labels:
+        severity: none
+      annotations:
+        summary: A rollout has started in Cluster {{ $labels.namespace }}/{{ $labels.cluster }}. Follow it with clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }} --watch
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/observability.md#chat-messages
+    - alert: IchorRolloutNeedsUser
+      expr: count_values by (namespace, cluster, reason) ("time", last_over_time(ichor_rollout_event_timestamp_seconds{event="RolloutNeedsUser"}[10m]) > time() - 600)
+      labels:
+        severity: none
+      annotations:
+        summary: The rollout in Cluster {{ $labels.namespace }}/{{ $labels.cluster }} needs you ({{ $labels.reason }}). Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-rollout-is-stuck
+    - alert: IchorRolloutEnded
+      expr: count_values by (namespace, cluster) ("time", last_over_time(ichor_rollout_event_timestamp_seconds{event="RolloutEnded"}[10m]) > time() - 600)
+      labels:
+        severity: none
+      annotations:
+        summary: The rollout in Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has ended. For its results, run clusterctl ichor history -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/observability.md#history
+    # It outlasts the operation, because the node's alerts resolve a little later.
+    - alert: IchorNodeDisrupted
+      expr: max by (namespace, cluster, node) (max_over_time(ichor_node_disrupted[5m]))
+      labels:
+        severity: none
+        instance: "{{ $labels.node }}"
+      annotations:
+        summary: Node {{ $labels.node }} of Cluster {{ $labels.cluster }} may be down as planned.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/observability.md#chat-messages

@@ -12,7 +12,7 @@ runs:
       shell: bash
       run: |
         sudo apt-get update -qq
-        sudo apt-get install -y -qq --no-install-recommends age prometheus
+        sudo apt-get install -y -qq --no-install-recommends age prometheus prometheus-alertmanager
 
         mkdir -p "$RUNNER_TEMP/programs"
         cd "$RUNNER_TEMP/programs"

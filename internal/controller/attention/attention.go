@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package attention exports as metrics what waits for a person. It reads the manager's cache on each scrape, and
-// classifies reasons by the table in package reasons, so a new reason needs no new alert.
+// Package attention exports as metrics what waits for a person, and what does not. It reads the manager's cache on each
+// scrape, and classifies reasons by the table in package reasons, so a new reason needs no new alert.
 package attention
 
 import (
@@ -20,6 +20,8 @@ import (
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 )
 
@@ -32,6 +34,9 @@ var (
 
 	stepAge = prometheus.NewDesc("ichor_node_operation_step_age_seconds",
 		"The longest time for which a node of a Cluster has been in a step that is running.", []string{"namespace", "cluster", "step"}, nil)
+
+	disrupted = prometheus.NewDesc("ichor_node_disrupted",
+		"1 for a Node that may be down as planned: for a reboot, a maintenance or a shutdown.", []string{"namespace", "cluster", "node"}, nil)
 )
 
 // Collector reports on the objects of some kinds. As a runnable it runs only on the leader, so each object counts once.
@@ -63,6 +68,8 @@ func (*Collector) Describe(to chan<- *prometheus.Desc) {
 	to <- needsUser
 
 	to <- stepAge
+
+	to <- disrupted
 }
 
 // Collect implements prometheus.Collector. It logs a read error, and still reports the other kinds.
@@ -72,7 +79,7 @@ func (c *Collector) Collect(to chan<- prometheus.Metric) {
 
 	for kind, empty := range c.Kinds {
 		list := empty.DeepCopyObject().(client.ObjectList)
-		found := findings{objects: map[series]float64{}, stepAges: map[series]float64{}}
+		found := findings{objects: map[series]float64{}, stepAges: map[series]float64{}, disrupted: sets.New[series]()}
 
 		if err := errors.Join(c.Reader.List(ctx, list, client.UnsafeDisableDeepCopy), meta.EachListItem(list, found.add)); err != nil {
 			ctrl.Log.WithName("metrics").Error(err, "Failed to list objects for the metrics", "kind", kind)
@@ -85,13 +92,20 @@ func (c *Collector) Collect(to chan<- prometheus.Metric) {
 		for s, age := range found.stepAges {
 			to <- prometheus.MustNewConstMetric(stepAge, prometheus.GaugeValue, age, s.namespace, s.cluster, s.value)
 		}
+
+		for s := range found.disrupted {
+			to <- prometheus.MustNewConstMetric(disrupted, prometheus.GaugeValue, 1, s.namespace, s.cluster, s.value)
+		}
 	}
 }
 
-// series is a reason or a step in one Cluster.
+// series is a reason, a step or a Node in one Cluster.
 type series struct{ namespace, cluster, value string }
 
-type findings struct{ objects, stepAges map[series]float64 }
+type findings struct {
+	objects, stepAges map[series]float64
+	disrupted         sets.Set[series]
+}
 
 func (f findings) add(item runtime.Object) error {
 	object := item.(client.Object)
@@ -111,6 +125,10 @@ func (f findings) add(item runtime.Object) error {
 		if step := object.Status.Operation.Step; step != "" && object.Status.Operation.Failure == "" {
 			f.stepAges[of(step)] = max(f.stepAges[of(step)], time.Since(object.Status.Since.Time).Seconds())
 		}
+
+		if isDownAsPlanned(object) {
+			f.disrupted.Insert(of(object.Status.NodeName))
+		}
 	}
 
 	for reason := range reported {
@@ -120,4 +138,19 @@ func (f findings) add(item runtime.Object) error {
 	}
 
 	return nil
+}
+
+// isDownAsPlanned is false once an operation has failed or is overdue, so that the node's alerts get through. It reads
+// the condition's reason, because the other fields of a paused Cluster keep their last values.
+func isDownAsPlanned(node *controlplanev1.TalosNode) bool {
+	operation := &node.Status.Operation
+
+	switch reason := conditions.GetReason(node, controlplanev1.TalosNodeUpToDateCondition); {
+	case node.Status.NodeName == "":
+		return false
+	case reason == controlplanev1.PlanOperationRunningReason:
+		return operation.Effect == string(nodeops.KindReboot) || operation.Effect == string(nodeops.KindMaintenance)
+	default:
+		return reason == controlplanev1.InMaintenanceReason || (power.IsReason(reason) && reasons.Of(reason).Class != reasons.NeedsUser)
+	}
 }

@@ -60,3 +60,38 @@ ichor_node_operation_step_age_seconds{cluster="c",namespace="team",step="Drain"}
 `))).To(Succeed())
 	})
 }
+
+func TestOnlyNodesThatAreDownAsPlannedAreExportedAsDisrupted(t *testing.T) {
+	for name, test := range map[string]struct {
+		reason, effect string
+		want           int
+	}{
+		"reboot":              {reason: controlplanev1.PlanOperationRunningReason, effect: "Reboot", want: 1},
+		"drain for a repair":  {reason: controlplanev1.PlanOperationRunningReason, effect: "Maintenance", want: 1},
+		"maintenance":         {reason: controlplanev1.InMaintenanceReason, effect: "Maintenance", want: 1},
+		"shutdown":            {reason: controlplanev1.ShutDownReason, want: 1},
+		"change of a setting": {reason: controlplanev1.PlanOperationRunningReason, effect: "Network"},
+		"queued reboot":       {reason: controlplanev1.OperationQueuedReason, effect: "Reboot"},
+		"stuck reboot":        {reason: controlplanev1.OperationStuckReason, effect: "Reboot"},
+		"paused reboot":       {reason: controlplanev1.PlanPausedReason, effect: "Reboot"},
+		"overdue maintenance": {reason: controlplanev1.MaintenanceOverdueReason, effect: "Maintenance"},
+		"overdue start":       {reason: controlplanev1.StartOverdueReason},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			scheme := runtime.NewScheme()
+			g.Expect(controlplanev1.AddToScheme(scheme)).To(Succeed())
+
+			node := &controlplanev1.TalosNode{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "w1"}, Status: controlplanev1.TalosNodeStatus{
+				NodeName: "node-1", Operation: controlplanev1.NodeOperation{Effect: test.effect},
+				Conditions: []metav1.Condition{{Type: controlplanev1.TalosNodeUpToDateCondition, Reason: test.reason}},
+			}}
+			collector := &attention.Collector{
+				Kinds:  map[string]client.ObjectList{"TalosNode": &controlplanev1.TalosNodeList{}},
+				Reader: fake.NewClientBuilder().WithScheme(scheme).WithObjects(node).Build(),
+			}
+
+			g.Expect(testutil.CollectAndCount(collector, "ichor_node_disrupted")).To(Equal(test.want))
+		})
+	}
+}

@@ -104,14 +104,8 @@ func TestMonitoringManifestsReferOnlyToMetricsThatTheManagersExport(t *testing.T
 	}
 }
 
-func TestAlertsPassPromtool(t *testing.T) {
-	if _, err := exec.LookPath("promtool"); err != nil {
-		tier.Missing(t, "promtool is not on the PATH; Debian's package prometheus has it")
-	}
-
-	g := NewWithT(t)
-	directory := t.TempDir()
-
+// shippedRules returns alerts.yaml as a rule file.
+func shippedRules(g Gomega) []byte {
 	content, err := os.ReadFile(filepath.Join(root, "config", "monitoring", "alerts.yaml"))
 	g.Expect(err).NotTo(HaveOccurred())
 
@@ -121,7 +115,19 @@ func TestAlertsPassPromtool(t *testing.T) {
 
 	rules, err := yaml.Marshal(prometheusRule.Spec)
 	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(os.WriteFile(filepath.Join(directory, "rules.yaml"), rules, 0o600)).To(Succeed())
+
+	return rules
+}
+
+func TestAlertsPassPromtool(t *testing.T) {
+	if _, err := exec.LookPath("promtool"); err != nil {
+		tier.Missing(t, "promtool is not on the PATH; Debian's package prometheus has it")
+	}
+
+	g := NewWithT(t)
+	directory := t.TempDir()
+
+	g.Expect(os.WriteFile(filepath.Join(directory, "rules.yaml"), shippedRules(g), 0o600)).To(Succeed())
 	g.Expect(os.CopyFS(directory, os.DirFS("testdata"))).To(Succeed())
 
 	for _, args := range [][]string{

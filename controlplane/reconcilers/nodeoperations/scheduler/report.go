@@ -107,7 +107,7 @@ func (s reporter) publish(ctx context.Context, v *clusterView, plan schedule.Pla
 
 	setNodesGauge(s.Key, plan)
 
-	return errors.Join(s.publishNodes(ctx, v, plan.Nodes), s.publishSummary(ctx, plan.Summary))
+	return errors.Join(s.announceRollout(ctx, &plan), s.publishNodes(ctx, v, plan.Nodes), s.publishSummary(ctx, plan.Summary))
 }
 
 // publishNodes writes the TalosNodes and the Machines' conditions, or as many as one pass may.

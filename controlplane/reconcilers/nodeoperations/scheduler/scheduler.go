@@ -28,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/snapshots"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/announce"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
@@ -81,6 +82,7 @@ type memory struct {
 	managerNode         *string
 	vitals              timedVitals
 	storageWarnings     storageWarnings
+	rollout             *announce.Rollout
 
 	// unpublished is true if the last pass has left TalosNodes to write, which nothing else delays.
 	unpublished bool
@@ -140,6 +142,7 @@ func (r *Scheduler) forget(cluster client.ObjectKey) {
 	r.deps.Pool.Forget(cluster)
 	deleteSeries(cluster, nodesGauge)
 	deleteSeries(cluster, endpointGauge)
+	deleteSeries(cluster, rolloutGauge)
 	snapshots.DeleteMetrics(cluster)
 }
 
