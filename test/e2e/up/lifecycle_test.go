@@ -54,6 +54,7 @@ func TestUpCreatesAClusterThatBecomesSelfHosted(t *testing.T) {
 	l.Expect(l.exits(l.startUp(), 2)).To(ContainSubstring("is in use by 'up' in process %d", watch.Process.Pid))
 	l.refusesAnotherComputer()
 	l.Expect(l.succeeds("plan", "--dir", folder)).To(l.allUpToDate())
+	l.Expect(l.succeeds("support", "--dir", folder)).To(ContainSubstring("Entries in its missing.txt: 0."), "it finds every log")
 	l.succeeds("etcd", "snapshot", "--dir", folder, "snapshot")
 
 	l.movesIntoItself(watch)

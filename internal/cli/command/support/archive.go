@@ -30,7 +30,7 @@ func (c *collector) archive(directory string, limit int) (content []byte, missin
 
 	compressor := gzip.NewWriter(&buffer)
 	archive := tar.NewWriter(compressor)
-	now := time.Now()
+	now := time.Now().Truncate(time.Second) // The format would round it into the future.
 
 	add := func(path string, content []byte) error {
 		headerErr := archive.WriteHeader(&tar.Header{Name: directory + "/" + path, Mode: 0o600, Size: int64(len(content)), ModTime: now})

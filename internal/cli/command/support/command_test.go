@@ -341,7 +341,7 @@ func TestArchiveOfALargeClusterStaysWithinItsLimits(t *testing.T) {
 	tier.OnlyLong(t)
 
 	c := newTestCluster(t, 400)
-	long := strings.Repeat(`E0109 11:28:13.000000 1 kubelet.go:1 "Failed to sync the volumes of a pod" pod="kube-system/coredns" err="timed out"`+"\n", 2000)
+	long := strings.Repeat(`E0109 11:28:13.000000 1 kubelet.go:1 "Failed to get a token for a secret volume" pod="kube-system/coredns" err="timed out"`+"\n", 2000)
 
 	for i, node := range c.nodes {
 		node.SetFaults(talossim.Faults{BlackHole: i%2 == 1, Logged: long + plantedLog})

@@ -59,7 +59,9 @@ func TestEachRolloutIsAnnouncedOnce(t *testing.T) {
 		},
 		"stuck, then failed": {{running, announce.Started}, {planOf("OperationStuck/Upgrade"), blocked + "OperationStuck"}, {failed, ""}},
 		"lock beside other work": {
-			{locked, announce.Started + ", " + blocked + "MachineLocked"}, {planOf("OperationRunning/Upgrade", "MachineLocked/Upgrade"), ""}, {locked, ""},
+			{locked, announce.Started + ", " + blocked + "MachineLocked"},
+			{planOf("OperationRunning/Upgrade", "MachineLocked/Upgrade"), ""},
+			{locked, ""},
 			{planOf("OperationFailed/Upgrade", "MachineLocked/Upgrade"), blocked + "OperationFailed"},
 		},
 		"windows": {
