@@ -39,7 +39,7 @@ import (
 func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 	g := NewWithT(t)
 	root := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{Out: io.Discard, ErrOut: io.Discard})
-	call := regexp.MustCompile(`prose\.Command\(("etcd", "[^"]+"|"[^"]+")`)
+	call := regexp.MustCompile(`prose\.Command\(("(?:etcd|maintenance)", "[^"]+"|"[^"]+")`)
 
 	var named []string
 

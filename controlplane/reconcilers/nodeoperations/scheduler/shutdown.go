@@ -23,7 +23,7 @@ const shutdownInterval = time.Second
 // cluster is in service, and then adds a rejection to v.
 func (s *pass) shutDown(ctx context.Context, v *clusterView) (ctrl.Result, error) {
 	if record := power.RecordOf(s.TCP); v.problem != nil || (!record.Active() && !record.Due(s.TCP.Spec.Shutdown, v.Now)) {
-		return ctrl.Result{}, nil
+		return ctrl.Result{}, nil //nolint:nilerr // The plan reports the problem.
 	}
 
 	s.locateManager(ctx, v)
