@@ -17,6 +17,7 @@ import (
 const (
 	secretsPrefix   = "/registry/secrets/"
 	secretboxPrefix = "k8s:enc:secretbox:v1:key2:"
+	aescbcPrefix    = "k8s:enc:aescbc:v1:key1:"
 	nonceSize       = 24
 	keySize         = 32
 )
@@ -27,8 +28,7 @@ func UndecryptableSecret(file string, keys []secrets.Value) (string, error) {
 	values, err := Values(file, func(key string) bool { return strings.HasPrefix(key, secretsPrefix) })
 
 	for name, value := range values {
-		sealed, usual := bytes.CutPrefix(value, []byte(secretboxPrefix))
-		if usual && !slices.ContainsFunc(keys, func(key secrets.Value) bool { return opens(key, sealed) }) {
+		if !slices.ContainsFunc(keys, func(key secrets.Value) bool { return opens(key, value) }) {
 			return strings.TrimPrefix(name, secretsPrefix), nil
 		}
 	}
@@ -36,7 +36,12 @@ func UndecryptableSecret(file string, keys []secrets.Value) (string, error) {
 	return "", err
 }
 
-func opens(key secrets.Value, sealed []byte) bool {
+func opens(key secrets.Value, value []byte) bool {
+	sealed, isSecretbox := bytes.CutPrefix(value, []byte(secretboxPrefix))
+	if !isSecretbox { // AES-CBC cannot tell a wrong key, but Talos has only ever had one
+		return key.AESCBC != "" || !bytes.HasPrefix(value, []byte(aescbcPrefix))
+	}
+
 	raw, err := base64.StdEncoding.DecodeString(string(key.Key))
 	if err != nil || len(raw) != keySize || len(sealed) < nonceSize {
 		return false

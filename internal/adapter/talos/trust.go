@@ -64,22 +64,14 @@ func (n *Nodes) KubeletStarts(ctx context.Context) map[string]time.Time {
 	})
 }
 
-// ProbeResult is that of a node's TCP probe. It is the zero value until the node has one.
-type ProbeResult struct {
-	Connects bool
-	Failure  string
-}
-
-// TCPProbes returns the result of each node's probe of an address.
-func (n *Nodes) TCPProbes(ctx context.Context, hostPort string) map[string]ProbeResult {
-	return readEach(n, func(machine string) (result ProbeResult) {
+// TCPProbes reports whether each node's probe of an address has succeeded.
+func (n *Nodes) TCPProbes(ctx context.Context, hostPort string) map[string]bool {
+	return readEach(n, func(machine string) (connected bool) {
 		_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-			return read(ctx, s, network.NewProbeStatus(network.NamespaceName, "tcp:"+hostPort), func(r *network.ProbeStatus) {
-				result = ProbeResult{Connects: r.TypedSpec().Success, Failure: r.TypedSpec().LastError}
-			})
+			return read(ctx, s, network.NewProbeStatus(network.NamespaceName, "tcp:"+hostPort), func(r *network.ProbeStatus) { connected = r.TypedSpec().Success })
 		})
 
-		return result
+		return connected
 	})
 }
 

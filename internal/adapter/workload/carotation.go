@@ -43,11 +43,10 @@ func (a *APIServer) SystemPods(ctx context.Context) rotation.Pods {
 	pods := rotation.Pods{Published: secrets.Fingerprints([]byte(published.Data[corev1.ServiceAccountRootCAKey]))}
 
 	add := func(kind, name string, template *corev1.PodTemplateSpec, state controller) {
-		replaced := state.observedGeneration >= state.generation && state.updated >= max(state.desired, state.created)
 
 		pods.System = append(pods.System, rotation.SystemWorkload{
 			Workload:    nodeops.Workload{Kind: kind, Namespace: metav1.NamespaceSystem, Name: name},
-			HostNetwork: template.Spec.HostNetwork, Restarted: restartTime(template.Annotations), Complete: replaced && state.available >= state.desired,
+			HostNetwork: template.Spec.HostNetwork, Restarted: restartTime(template.Annotations), Complete: state.complete(),
 		})
 	}
 
@@ -64,6 +63,11 @@ func (a *APIServer) SystemPods(ctx context.Context) rotation.Pods {
 	}
 
 	return pods
+}
+
+// complete reports whether all pods are available with the current template.
+func (c controller) complete() bool {
+	return c.observedGeneration >= c.generation && c.updated >= max(c.desired, c.created) && c.available >= c.desired
 }
 
 func restartTime(annotations map[string]string) time.Time {

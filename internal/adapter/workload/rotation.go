@@ -134,19 +134,45 @@ func mentions(host string) func(string) bool {
 	return regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(host) + `($|[^\w.-])`).MatchString
 }
 
-// RestartProxy restarts kube-proxy if its kubeconfig names a host, as it does without KubePrism.
-func (a *APIServer) RestartProxy(ctx context.Context, host string, now time.Time) error {
+// keepTokens are the DaemonSets that write a token of their own to the node for the CNI, and renew it only after hours.
+// Source: Calico, node/pkg/cni/token_watch.go; Multus, cmd/thin_entrypoint.
+var keepTokens = []string{"calico-node", "canal", "kube-multus-ds"}
+
+// networkRestartTimeout is how long a DaemonSet that does not become ready holds a rotation.
+const networkRestartTimeout = 15 * time.Minute
+
+// RestartNetwork restarts the DaemonSets that keep a token, unless that was done since a time. It also restarts kube-proxy
+// if its kubeconfig names a new host, as it does without KubePrism. It returns those that are still restarting.
+func (a *APIServer) RestartNetwork(ctx context.Context, host string, since, now time.Time) (restarting []string, _ error) {
+	names := keepTokens
+
 	config, err := a.client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, "kubeconfig-in-cluster", metav1.GetOptions{})
-	if err != nil || !mentions(host)(config.Data["kubeconfig"]) {
-		return a.failed("read the kubeconfig of kube-proxy", client.IgnoreNotFound(err))
+	if client.IgnoreNotFound(err) != nil {
+		return nil, a.failed("read the kubeconfig of kube-proxy", err)
+	} else if err == nil && host != "" && mentions(host)(config.Data["kubeconfig"]) {
+		names = append(slices.Clip(names), "kube-proxy")
 	}
 
-	proxy := nodeops.Workload{Kind: nodeops.KindDaemonSet, Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}
-	if _, err := a.client.AppsV1().DaemonSets(proxy.Namespace).Get(ctx, proxy.Name, metav1.GetOptions{}); err != nil {
-		return a.failed("read "+proxy.String(), client.IgnoreNotFound(err))
+	all, err := bounded.List(ctx, a.client.AppsV1().DaemonSets(metav1.NamespaceAll).List, metav1.ListOptions{})
+	if err != nil {
+		return nil, a.failed("list DaemonSets", err)
 	}
 
-	return a.Restart(ctx, proxy, now)
+	for i := range all.Items {
+		d := &all.Items[i]
+		w := nodeops.Workload{Kind: nodeops.KindDaemonSet, Namespace: d.Namespace, Name: d.Name}
+
+		switch restarted := restartTime(d.Spec.Template.Annotations); {
+		case !slices.Contains(names, d.Name):
+		case restarted.Before(since):
+			restarting = append(restarting, w.String())
+			err = errors.Join(err, a.Restart(ctx, w, now))
+		case !daemonSetController(d).complete() && now.Sub(restarted) < networkRestartTimeout:
+			restarting = append(restarting, w.String())
+		}
+	}
+
+	return restarting, err
 }
 
 // Survey is what the pods of a cluster depend on.

@@ -5,6 +5,7 @@ package workload
 import (
 	"encoding/base64"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	appsv1 "k8s.io/api/apps/v1"
@@ -33,19 +34,23 @@ func TestOnlyTokensOfAnotherKeyAreReissued(t *testing.T) {
 }
 
 func TestOnlyTheWholeAddressCountsAsAUseOfAnEndpoint(t *testing.T) {
-	system := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name} }
+	system := func(name string) metav1.ObjectMeta {
+		return metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name}
+	}
 
 	for host, used := range map[string]bool{"192.0.2.10": true, "192.0.2.1": false} {
 		g := NewWithT(t)
-		server := &APIServer{client: fake.NewClientset(&appsv1.DaemonSet{ObjectMeta: system("kube-proxy")},
+		server := &APIServer{client: fake.NewClientset(&appsv1.DaemonSet{ObjectMeta: system("kube-proxy")}, &appsv1.DaemonSet{ObjectMeta: system("calico-node")},
 			&corev1.ConfigMap{ObjectMeta: system("kubeconfig-in-cluster"), Data: map[string]string{"kubeconfig": "server: https://192.0.2.10:6443"}})}
 
 		survey, err := server.Survey(t.Context(), host)
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(len(survey.Users) > 0).To(Equal(used))
 
-		g.Expect(server.RestartProxy(t.Context(), host, nodeopstest.Now)).To(Succeed())
-		proxy := nodeopstest.Must(server.client.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(t.Context(), "kube-proxy", metav1.GetOptions{}))
-		g.Expect(len(proxy.Spec.Template.Annotations) > 0).To(Equal(used))
+		restarting, err := server.RestartNetwork(t.Context(), host, nodeopstest.Now, nodeopstest.Now)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(restarting).To(ContainElement(ContainSubstring("calico-node")))
+		g.Expect(len(restarting) == 2).To(Equal(used))
+		g.Expect(server.RestartNetwork(t.Context(), host, nodeopstest.Now, nodeopstest.Now.Add(time.Hour))).To(BeEmpty(), "each is restarted once")
 	}
 }

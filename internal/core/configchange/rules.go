@@ -30,7 +30,7 @@ type rule struct {
 const (
 	fixedAtInstall  = "cannot be changed on a running node; revert the change or replace the Machine"
 	clusterIdentity = "is part of the cluster's identity and cannot be changed on a running node; revert the change"
-	onlyInMove      = "changes only in a move of the endpoint, which needs all control-plane nodes to have the same one"
+	onlyInMove      = "changes only in a move from an endpoint that Ichor has seen working; revert the change, wait until the nodes are up to date, and make it again"
 	noKeySurvives   = "keeps no key that opens the volume today; restore the old key, add the new key in another slot, wait for the reboot, then remove the old key"
 	keyNotEnrolled  = "removes the key that opened the volume, and Talos failed to enroll another; restore the key, and see the error in the node's VolumeStatus"
 	ignoredByUKI    = "has no effect on a node that boots a UKI; move the arguments to the schematic"

@@ -4,6 +4,7 @@ package machineconfig
 
 import (
 	"errors"
+	"math"
 	"net/url"
 	"slices"
 	"time"
@@ -52,6 +53,10 @@ func (o overlap) addTo(base machineryconfig.Provider, in *Input) (machineryconfi
 		probe := network.NewTCPProbeConfigV1Alpha1(apiendpoint.ProbeName)
 		probe.TCPEndpoint = apiendpoint.Parse(o.Endpoint.Accepted).String()
 		probe.ProbeInterval = probeInterval
+
+		// Talos then reports only a success. A failure would make the node not ready, and restart its static pods.
+		// Source: Talos, controllers/network/status.go.
+		probe.ProbeFailureThreshold = math.MaxInt32
 		added = append(added, probe)
 	}
 

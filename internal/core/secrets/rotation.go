@@ -54,7 +54,9 @@ type Rotation struct {
 	FormerBootstrapTokens []string `json:"formerBootstrapTokens,omitempty"`
 
 	// Restored is true from a restore until the snapshot's Secrets have the current keys.
-	Restored bool `json:"restored,omitempty"`
+	// ReadsFormerKeys is true meanwhile if they have an earlier encryption key.
+	Restored        bool `json:"restored,omitempty"`
+	ReadsFormerKeys bool `json:"readsFormerKeys,omitempty"`
 
 	// Switched is when new pods began to get the new Kubernetes CA. StalePods names those still older at Drop.
 	Switched  time.Time `json:"switched,omitzero"`
@@ -108,7 +110,7 @@ func (r Rotation) DecryptionKeys() (keys []Value) {
 	}
 
 	for _, former := range r.FormerEncryptionKeys {
-		if r.Restored && former.fingerprint() != other.fingerprint() {
+		if r.ReadsFormerKeys && former.fingerprint() != other.fingerprint() {
 			keys = append(keys, former)
 		}
 	}

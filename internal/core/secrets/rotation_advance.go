@@ -167,21 +167,24 @@ func (r *Rotation) drop(step Step, now time.Time) {
 	r.Accepted = nil
 	r.Others = nil
 	r.Restored = r.Restored && r.Subject != RestoredData
+	r.ReadsFormerKeys = r.ReadsFormerKeys && r.Restored
 
 	if r.Subject == KubernetesCA {
 		r.StalePods = step.StalePods
 	}
 }
 
-// MarkRestored edits a bundle Secret for the restore of a snapshot, which may predate any rotation. The API servers then
-// accept all former encryption keys, and the tasks of a running phase are repeated. The restore's etcd CA is trusted alone.
-func MarkRestored(object *corev1.Secret) error {
+// MarkRestored edits a bundle Secret for the restore of a snapshot, which may predate any rotation. The tasks of a running
+// phase are repeated, and the restore's etcd CA is trusted alone. With formerKeys, the API servers accept all former
+// encryption keys.
+func MarkRestored(object *corev1.Secret, formerKeys bool) error {
 	r, err := RotationOf(object)
 	if err != nil || len(r.KeyRequests) == 0 {
 		return err
 	}
 
-	r.Restored = r.RequestFor(EncryptionKey) != "" || r.RequestFor(ServiceAccountKey) != ""
+	r.Restored = formerKeys || r.RequestFor(ServiceAccountKey) != ""
+	r.ReadsFormerKeys = formerKeys
 	r.Done = nil
 	delete(r.Others, EtcdCA)
 	object.Data[RotationKey], err = json.Marshal(r)

@@ -9,7 +9,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/clock"
+	utilclock "k8s.io/utils/clock"
 
 	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -18,7 +18,7 @@ import (
 
 func rotated(secret *corev1.Secret, step secrets.Step, steps int) *corev1.Secret {
 	for range steps {
-		secret = nodeopstest.Must(secrets.AdvanceRotation(secret, step, clock.RealClock{}))
+		secret = nodeopstest.Must(secrets.AdvanceRotation(secret, step, utilclock.RealClock{}))
 	}
 
 	return secret
@@ -54,12 +54,13 @@ func TestRestoreAcceptsEveryFormerEncryptionKeyUntilItsDataIsRewritten(t *testin
 	}
 
 	secret := nodeopstest.NewBundleSecret()
-	g.Expect(secrets.MarkRestored(secret)).To(Succeed())
+	g.Expect(secrets.MarkRestored(secret, true)).To(Succeed())
 	g.Expect(secret.Data).NotTo(HaveKey(secrets.RotationKey))
 
 	secret = rotated(secret, secrets.Requesting(secrets.EncryptionKey, "1"), 8)
+	g.Expect(secrets.MarkRestored(secret, false)).To(Succeed())
 	g.Expect(keysIn(secret)).To(BeZero())
-	g.Expect(secrets.MarkRestored(secret)).To(Succeed())
+	g.Expect(secrets.MarkRestored(secret, true)).To(Succeed())
 	g.Expect(keysIn(secret)).To(Equal(2))
 
 	secret = rotated(secret, secrets.Requesting(secrets.RestoredData, ""), 1)
@@ -71,7 +72,7 @@ func TestRestoreAcceptsEveryFormerEncryptionKeyUntilItsDataIsRewritten(t *testin
 func TestRestoreEndsTheOverlapOfEtcdCAs(t *testing.T) {
 	g := NewWithT(t)
 	secret := rotated(nodeopstest.NewBundleSecret(), secrets.Requesting(secrets.EtcdCA, "1"), 1)
-	g.Expect(secrets.MarkRestored(secret)).To(Succeed())
+	g.Expect(secrets.MarkRestored(secret, true)).To(Succeed())
 
 	for range 3 {
 		g.Expect(nodeopstest.Must(secrets.RotationOf(secret)).AcceptedFor(secrets.EtcdCA)).To(BeEmpty())

@@ -59,9 +59,9 @@ func replicaNames(c *cluster, sim *scenario.Longhorn) (names []string) {
 }
 
 // Longhorn has a spare node, and would use it after ten minutes, as the health check would replace the Machine. The
-// volume has the staleReplicaTimeout of Longhorn's StorageClass.
+// volume has the staleReplicaTimeout of Longhorn's StorageClass. Only the long tier waits until those times have passed.
 func TestNodesInMaintenanceAreNeitherReplacedNorRebuilt(t *testing.T) {
-	absence := tier.Pick(35*time.Minute, 2*time.Hour)
+	absence := tier.Pick(90*time.Second, 2*time.Hour)
 
 	c := newCluster(t, shape{controlPlanes: 3})
 	workers := c.deploy(1)
@@ -77,6 +77,7 @@ func TestNodesInMaintenanceAreNeitherReplacedNorRebuilt(t *testing.T) {
 	for _, name := range []string{workers[0], c.controlPlanes[0]} {
 		c.mustRun("maintenance", "start", name, "--power-off", "--for", absence.String(), "--reason", "new memory")
 		c.reports(controlplanev1.InMaintenanceReason, name, "new memory", "Rebuilds are paused")
+		c.Expect(c.machine(name).Annotations).To(HaveKey(clusterv1.MachineSkipRemediationAnnotation))
 		time.Sleep(absence - time.Minute)
 
 		c.Expect(c.Node(name).State()).To(Equal(talossim.NodeOff))
@@ -109,12 +110,13 @@ func TestClusterThatIsOffIsReportedAsOffAndLosesNoMachine(t *testing.T) {
 	c := newCluster(t, shape{controlPlanes: 3})
 	c.deploy(1)
 	c.addTemplateHealthCheck()
+	c.Watch.Pause(invariants.Quorum)
 
 	machines := c.undeleted()
 
 	c.Expect(c.mustRun("shutdown", "--yes")).To(ContainSubstring("switches off the control plane"))
 	c.Plans(controlplanev1.ShutDownReason, "switch its machines on")
-	time.Sleep(11 * time.Minute)
+	time.Sleep(tier.Pick(10*time.Second, 11*time.Minute))
 	c.AwaitCondition(&controlplanev1.TalosControlPlane{}, c.ControlPlane().Name, clusterv1.AvailableCondition, metav1.ConditionFalse, "shut down")
 
 	for _, name := range c.all()[1:] {

@@ -4,6 +4,7 @@ package nodeoperations_test
 
 import (
 	"bytes"
+	"encoding/pem"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -54,7 +56,8 @@ func shared(c config.Provider) map[string][]string {
 	}
 
 	for _, key := range account.AcceptedKeys() {
-		values["service account key"] = append(values["service account key"], string(key.Key))
+		block, _ := pem.Decode(key.Key)
+		values["service account key"] = append(values["service account key"], string(block.Bytes))
 	}
 
 	for _, ca := range c.K8sAggregatorCAConfig().AcceptedCAs() {
@@ -113,18 +116,22 @@ func (c *cluster) until(what string, done func() bool) {
 		}
 
 		return done()
-	}, 3*time.Hour, time.Second).Should(BeTrue(), func() string { return "waiting for " + what + ": " + c.plan().Message })
+	}, tier.Pick(5*time.Minute, 20*time.Minute), 100*time.Millisecond).Should(BeTrue(), func() string { return "waiting for " + what + ": " + c.plan().Message })
 }
 
-// disturb switches a node off as a phase begins, kills the manager, and brings both back. The phase must last meanwhile.
-func (c *cluster) disturb(node string, phase phases.Phase, current func() phases.Phase) {
+// disturb switches off one of some nodes that awaits a phase, kills the manager, and brings both back. The phase must
+// last meanwhile.
+func (c *cluster) disturb(nodes []string, phase phases.Phase, current func() phases.Phase) {
 	manager := c.Intercept(installation.ControlPlane, func(scenario.Request) scenario.Fate { return scenario.Pass })
 	defer manager.Release()
 
-	c.until(string(phase), func() bool { return current() == phase })
+	operates := func(name string) bool { return c.machine(name).Annotations[controlplanev1.OperationAnnotation] != "" }
+	c.until(string(phase), func() bool { return current() == phase && slices.ContainsFunc(c.all(), operates) })
+
+	node := slices.DeleteFunc(slices.Clone(nodes), operates)[0]
 	c.Node(node).PowerOff()
 
-	for _, pause := range []time.Duration{40 * time.Second, 2 * time.Minute} {
+	for _, pause := range []time.Duration{5 * time.Second, 30 * time.Second} {
 		end := time.Now().Add(pause)
 		c.until("time to pass", func() bool { return time.Now().After(end) })
 
@@ -137,14 +144,16 @@ func (c *cluster) disturb(node string, phase phases.Phase, current func() phases
 	c.Expect(c.Node(node).PowerOn(c.Ctx)).To(Succeed())
 }
 
+// addPodWithToken adds a pod whose token the kubelet renews within twelve minutes. Only the long tier waits for that.
 func (c *cluster) addPodWithToken(name string, args ...string) {
 	token := corev1.VolumeProjection{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Path: "token", ExpirationSeconds: new(int64(600))}}
+	source := corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{token}}}
 
 	c.Expect(c.kubernetes.Create(c.Ctx, &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name},
 		Spec: corev1.PodSpec{
 			NodeName: c.nodeName("w1"), Containers: []corev1.Container{{Name: name, Image: name, Args: args}},
-			Volumes: []corev1.Volume{{Name: "token", VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{token}}}}},
+			Volumes: tier.Pick(nil, []corev1.Volume{{Name: "token", VolumeSource: source}}),
 		},
 	})).To(Succeed())
 }
@@ -169,10 +178,10 @@ func TestKeysAreRotatedDespiteKillsAndNodesThatAreOff(t *testing.T) {
 
 		c.Expect(c.Client.Patch(c.Ctx, tcp, client.MergeFrom(before))).To(Succeed())
 
-		c.disturb(c.controlPlanes[1], phases.Accept, c.caPhase)
-		c.disturb("w2", phases.Issue, c.caPhase)
-		c.until("the wait for tokens", func() bool { return strings.Contains(c.plan().Message, "renew the tokens") })
-		c.disturb(c.controlPlanes[0], phases.Drop, c.caPhase)
+		c.disturb(c.controlPlanes, phases.Accept, c.caPhase)
+		c.disturb(c.workers, phases.Issue, c.caPhase)
+		c.until("the wait for tokens", func() bool { return strings.Contains(c.plan().Message, tier.Pick("", "renew the tokens")) })
+		c.disturb(c.controlPlanes, phases.Drop, c.caPhase)
 		c.until("the end", func() bool { return c.caPhase() == "" })
 		c.upToDate()
 	})
@@ -211,11 +220,11 @@ func TestOnlyControlPlaneNodeGetsTheJoinTokenLast(t *testing.T) {
 	c.edit("w2", func(meta *metav1.ObjectMeta) { meta.Labels[controlplanev1.LockLabel] = "" })
 	c.mustRun("rotate", "join-token", "--yes")
 	c.until("the token of w1", func() bool { return !hasOldToken("w1") })
-	time.Sleep(time.Minute)
+	time.Sleep(10 * time.Second)
 
 	c.Node("w1").PowerOff()
 	c.Expect(c.Node("w1").PowerOn(c.Ctx)).To(Succeed())
-	time.Sleep(2 * time.Minute)
+	time.Sleep(20 * time.Second)
 	c.Expect(hasOldToken(c.controlPlanes[0])).To(BeTrue())
 
 	c.edit("w2", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
@@ -253,8 +262,14 @@ func TestRestoreAcceptsTheFormerEncryptionKeyUntilTheSecretsAreRewritten(t *test
 	c.until("the old key to go again", func() bool { return !hasOldKey(c.controlPlanes[0]) && c.caPhase() == "" })
 }
 
+func (c *cluster) stored() *clusterv1.Cluster {
+	return scenario.Get(c, scenario.Cluster, &clusterv1.Cluster{})
+}
+
 func (c *cluster) setEndpoint(endpoint clusterv1.APIEndpoint) {
-	changed := c.object()
+	c.eventually(func(g Gomega) { g.Expect(apiendpoint.Of(c.stored()).InUse).NotTo(BeEmpty()) })
+
+	changed := c.stored()
 	before := changed.DeepCopy()
 	changed.Spec.ControlPlaneEndpoint = endpoint
 	c.Expect(c.Client.Patch(c.Ctx, changed, client.MergeFrom(before))).To(Succeed())
@@ -269,7 +284,7 @@ func (c *cluster) anotherEndpoint() clusterv1.APIEndpoint {
 	return apiendpoint.Parse(balancer.URL())
 }
 
-func (c *cluster) movePhase() phases.Phase { return apiendpoint.Of(c.object()).Phase }
+func (c *cluster) movePhase() phases.Phase { return apiendpoint.Of(c.stored()).Phase }
 
 // use asserts that the nodes and the kubeconfig have an endpoint.
 func (c *cluster) use(endpoint clusterv1.APIEndpoint) {
@@ -290,18 +305,18 @@ func TestEndpointMovesDespiteKillsAndNodesThatAreOff(t *testing.T) {
 	c := newCluster(t, shape{controlPlanes: 3, workers: 1, talos: talos114})
 	c.Watch.Pause(invariants.Disturbances)
 
-	old, moved := c.object().Spec.ControlPlaneEndpoint, c.anotherEndpoint()
+	old, moved := c.stored().Spec.ControlPlaneEndpoint, c.anotherEndpoint()
 	c.addPodWithToken("agent", "--server="+apiendpoint.URL(old))
 
 	c.setEndpoint(moved)
-	c.disturb("w1", phases.Accept, c.movePhase)
-	c.disturb(c.controlPlanes[2], phases.Issue, c.movePhase)
+	c.disturb(c.controlPlanes, phases.Accept, c.movePhase)
+	c.disturb(c.workers, phases.Issue, c.movePhase)
 	c.awaitsConsentToDrop()
 	c.use(moved)
 
 	c.reports(controlplanev1.EndpointMoveBlockedReason, "still named it: Pod default/agent")
 	c.Accept(c.plan().Message)
-	c.disturb(c.controlPlanes[0], phases.Drop, c.movePhase)
+	c.disturb(c.controlPlanes, phases.Drop, c.movePhase)
 	c.until("the end", func() bool { return c.movePhase() == "" })
 	c.upToDate()
 
@@ -316,7 +331,7 @@ func TestEndpointMovesDespiteKillsAndNodesThatAreOff(t *testing.T) {
 
 func TestEndpointThatIsUnprovenOrRevertedLeavesTheNodesAsTheyWere(t *testing.T) {
 	c := parallel(t, shape{workers: 1, talos: talos114})
-	old, moved := c.object().Spec.ControlPlaneEndpoint, c.anotherEndpoint()
+	old, moved := c.stored().Spec.ControlPlaneEndpoint, c.anotherEndpoint()
 	before := c.configs()
 
 	reverts := func() {
@@ -336,7 +351,7 @@ func TestEndpointThatIsUnprovenOrRevertedLeavesTheNodesAsTheyWere(t *testing.T) 
 	c.Step("a node cannot reach it", func() {
 		c.Node("w1").SetFaults(talossim.Faults{DeadServer: moved.Host})
 		c.setEndpoint(moved)
-		c.reports(controlplanev1.EndpointMoveBlockedReason, "phase 1 of 3", "Machine w1", "connection refused")
+		c.reports(controlplanev1.EndpointMoveBlockedReason, "phase 1 of 3", "Machine w1 has not been able to connect")
 		c.use(old)
 		reverts()
 	})

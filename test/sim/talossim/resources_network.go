@@ -70,7 +70,9 @@ func (b *boot) probeResources(c *nodeConfig) (all []resource.Resource) {
 		status := network.NewProbeStatus(network.NamespaceName, "tcp:"+probe.TCPEndpoint)
 		status.TypedSpec().Success = true
 
-		if err := b.node.dial(c, host); err != nil {
+		if err := b.node.dial(c, host); err != nil && probe.ProbeFailureThreshold > 1 { // the simulation never reaches a threshold
+			continue
+		} else if err != nil {
 			*status.TypedSpec() = network.ProbeStatusSpec{LastError: err.Error()}
 		}
 

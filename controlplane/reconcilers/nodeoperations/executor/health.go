@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/probes"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/ineffective"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -177,10 +178,10 @@ func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, c
 	return facts
 }
 
-// connectToEndpoint returns a client for the workload cluster. During a Kubernetes CA rotation, it avoids the
+// connectToEndpoint returns a client for the workload cluster. During a Kubernetes CA rotation or a move, it avoids the
 // ClusterCache, whose kubeconfig is outdated for 50 seconds. Those failures would count against the checked node.
 func connectToEndpoint(ctx context.Context, s *scope.Scope) (client.Client, error) {
-	if s.Rotation.Rotates(secrets.KubernetesCA) {
+	if s.Rotation.Rotates(secrets.KubernetesCA) || apiendpoint.Of(s.Cluster).Running() {
 		return workload.ConnectDirectly(ctx, s.Client, s.Key)
 	}
 

@@ -355,6 +355,10 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	c.Revision = nodeops.Revision(c.SettingsRevision).With(fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
 
+	if move := apiendpoint.Of(s.Cluster); move.Running() { // its phases change no generation
+		c.Revision = c.Revision.With(fmt.Sprint(move.InUse, move.Overlap()))
+	}
+
 	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
 	if err != nil {
 		return nil, err

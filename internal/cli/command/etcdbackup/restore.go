@@ -67,6 +67,9 @@ type restoration struct {
 
 	// uploadedInBoot is the ID of the boot in which the node accepted the snapshot, and uploadedTo the node's address.
 	uploadedInBoot, uploadedTo string
+
+	// needsFormerKeys is true if the snapshot has a Secret that the current encryption key does not open.
+	needsFormerKeys bool
 }
 
 // Restore replaces the control plane with one from the named snapshot, or continues an interrupted restore.

@@ -68,7 +68,7 @@ func (r *restoration) writeEtcdCA(ctx context.Context, options ...client.PatchOp
 		return err
 	}
 
-	if err := secrets.MarkRestored(next); err != nil {
+	if err := secrets.MarkRestored(next, r.needsFormerKeys); err != nil {
 		return err
 	}
 

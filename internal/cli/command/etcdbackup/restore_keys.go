@@ -17,19 +17,28 @@ import (
 )
 
 // checkDecryptable fails if the snapshot has a Secret whose key the bundle lacks, as one from before a rotation does.
+// It notes whether a former key is needed.
 func (r *restoration) checkDecryptable(ctx context.Context, bundle *secrets.Bundle, rotation secrets.Rotation) error {
 	config, err := talos.ClusterConfig(ctx, r.etcd.Client, r.etcd.Cluster)
 	if err != nil || (config != nil && config.Spec.KeyDocumentsSecretRef != nil) { // those have further keys
 		return err
 	}
 
-	keys := slices.Concat([]secrets.Value{secrets.EncryptionKey.In(bundle)}, rotation.DecryptionKeys(), rotation.FormerEncryptionKeys)
+	keys := []secrets.Value{secrets.EncryptionKey.In(bundle)}
 
-	unreadable, err := snapshot.UndecryptableSecret(r.file.Name(), keys)
+	older, err := snapshot.UndecryptableSecret(r.file.Name(), keys)
+	if older == "" {
+		return err
+	}
+
+	unreadable, err := snapshot.UndecryptableSecret(r.file.Name(), slices.Concat(keys, rotation.DecryptionKeys(), rotation.FormerEncryptionKeys))
 	if unreadable != "" {
 		return fmt.Errorf("the secrets bundle of Cluster %s lacks the key of Secret %s in %s: restore the whole Secret %s from a backup "+
 			"that is at least as new as the snapshot", r.etcd.Cluster.Name, unreadable, r.source.name, secrets.BundleName(r.etcd.Cluster.Name))
 	}
+
+	r.needsFormerKeys = true
+	r.etcd.report("The snapshot predates a rotation of the encryption key. New control-plane Machines must boot Talos 1.14 or later, which can read it")
 
 	return err
 }

@@ -34,7 +34,7 @@ func SecretNames() []string {
 func subjectsNamed(name string) ([]secrets.Subject, error) {
 	subjects := xslices.Filter(secrets.All(), func(s secrets.Subject) bool { return name == allSecrets || name == s.Argument() })
 	if len(subjects) == 0 {
-		return nil, rejectf("%q is no secret of the bundle: name one of %s", name, strings.Join(SecretNames(), ", "))
+		return nil, rejectf("%q is not a secret in the bundle: name one of %s", name, strings.Join(SecretNames(), ", "))
 	}
 
 	return subjects, nil

@@ -66,7 +66,7 @@ func (o Options) open(ctx context.Context) error {
 
 func (o Options) checkFirstRun(ctx context.Context) error {
 	for _, sibling := range o.State.Siblings() {
-		_, _ = fmt.Fprintf(o.Out, "Note: %s holds the secrets of a Cluster %s with another endpoint. To move that, restore it, run this command, and edit it again\n",
+		_, _ = fmt.Fprintf(o.Out, "Note: %s holds the secrets of a Cluster %s with another endpoint. To move that cluster, run this command once with its endpoint, and then edit the endpoint\n",
 			sibling, o.Folder.Cluster.Name)
 	}
 

@@ -21,20 +21,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// recordEndpoint records the endpoint that the control-plane nodes have, unless a move is running. It reports whether
-// that has changed the desired configs, as when the Cluster was edited before it had a record.
-func (s *Rotator) recordEndpoint(ctx context.Context, cluster *schedule.Input) (changed bool, _ error) {
+// recordEndpoint keeps the record of the endpoint current while no move is running.
+func (s *Rotator) recordEndpoint(ctx context.Context, cluster *schedule.Input) error {
 	move := apiendpoint.Of(s.Cluster)
 	if err := s.dropSpentConsent(ctx, move); err != nil {
-		return false, err
+		return err
 	}
 
-	actual := rotation.EndpointOfNodes(cluster)
-	if move.Running() || actual == "" || actual == move.InUse || !apiendpoint.Parse(actual).IsValid() {
-		return false, nil
+	inUse := rotation.EndpointToRecord(cluster, move, s.Cluster.Spec.ControlPlaneEndpoint)
+	if inUse == move.InUse {
+		return nil
 	}
 
-	return !apiendpoint.Spells(actual, apiendpoint.InUse(s.Cluster)), s.storeMove(ctx, apiendpoint.Record{InUse: actual})
+	return s.storeMove(ctx, apiendpoint.Record{InUse: inUse})
 }
 
 func (s *Rotator) dropSpentConsent(ctx context.Context, move apiendpoint.Record) error {
@@ -108,8 +107,8 @@ func (s *Rotator) advanceMove(ctx context.Context, r *rotation.Rotation, back bo
 	return nil
 }
 
-// proveEndpoint checks that the new endpoint has a valid certificate of the cluster, and that each node can connect to it.
-func (s *Rotator) proveEndpoint(ctx context.Context, server *workload.APIServer, move apiendpoint.Record) outcome {
+// verifyEndpoint checks that the new endpoint has a valid certificate of the cluster, and that each node can connect to it.
+func (s *Rotator) verifyEndpoint(ctx context.Context, server *workload.APIServer, move apiendpoint.Record) outcome {
 	const remedy = "; correct that, or revert the edit"
 
 	target := apiendpoint.Parse(move.Other)
@@ -124,22 +123,17 @@ func (s *Rotator) proveEndpoint(ctx context.Context, server *workload.APIServer,
 		return outcome{waitsFor: move.Other + " has no certificate of this cluster for that name" + remedy, needsUser: true}
 	}
 
-	var failures, unknown []string
+	var cutOff []string
 
-	for machine, result := range s.Talos.TCPProbes(ctx, target.String()) {
-		if result.Failure != "" && !result.Connects {
-			failures = append(failures, "Machine "+machine+": "+result.Failure)
-		} else if !result.Connects {
-			unknown = append(unknown, machine)
+	for machine, connected := range s.Talos.TCPProbes(ctx, target.String()) {
+		if !connected {
+			cutOff = append(cutOff, machine)
 		}
 	}
 
-	switch {
-	case len(failures) > 0:
-		return outcome{waitsFor: "some nodes cannot connect to it: " + prose.Named(failures) + remedy, needsUser: true}
-	case len(unknown) > 0:
-		return outcome{waitsFor: "a test of the new endpoint by " + prose.Names(unknown)}
-	default:
-		return outcome{}
+	if len(cutOff) > 0 {
+		return outcome{waitsFor: "Machine " + prose.Names(cutOff) + " has not been able to connect to it" + remedy, needsUser: true}
 	}
+
+	return outcome{}
 }

@@ -46,7 +46,7 @@ type Rotator struct {
 
 // Advance starts a requested rotation, or moves a running one to its next phase if the cluster is ready for that.
 func (s *Rotator) Advance(ctx context.Context, cluster *schedule.Input) (first rotation.Decision, _ error) {
-	if recorded, err := s.recordEndpoint(ctx, cluster); recorded || err != nil {
+	if err := s.recordEndpoint(ctx, cluster); err != nil {
 		return first, err
 	}
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
@@ -63,11 +64,7 @@ func (s *Rotator) perform(ctx context.Context, r *rotation.Rotation, decision ro
 func (s *Rotator) attempt(ctx context.Context, r *rotation.Rotation, task phases.Task, progress *phases.Progress) outcome {
 	switch task {
 	case rotation.TakeSnapshot:
-		if s.Snapshots.Since(ctx, progress.Since) != "" {
-			return outcome{waitsFor: "an etcd snapshot"}
-		}
-
-		return outcome{}
+		return outcome{waitsFor: strings.TrimPrefix(s.Snapshots.Since(ctx, progress.Since), "waiting for ")}
 	case rotation.AwaitConsent:
 		return outcome{waitsFor: rotation.ConsentWait(r.Move, consents.Read(s.TCP.Annotations)), needsUser: true}
 	case rotation.AwaitTokens:
@@ -85,12 +82,12 @@ func (s *Rotator) attempt(ctx context.Context, r *rotation.Rotation, task phases
 	}
 
 	switch task {
-	case rotation.ProveEndpoint:
+	case rotation.VerifyEndpoint:
 		s.WakeScheduler(restartPollInterval)
 
-		return s.proveEndpoint(ctx, server, r.Move)
-	case rotation.RestartProxy:
-		return outcome{err: server.RestartProxy(ctx, apiendpoint.Parse(r.Move.InUse).Host, s.Clock.Now())}
+		return s.verifyEndpoint(ctx, server, r.Move)
+	case rotation.RestartNetwork:
+		return s.restartNetwork(ctx, server, r, progress.Since)
 	case rotation.SurveyPods:
 		return s.surveyPods(ctx, server, r, progress)
 	case rotation.RewriteSecrets:
@@ -100,6 +97,22 @@ func (s *Rotator) attempt(ctx context.Context, r *rotation.Rotation, task phases
 	default:
 		return outcome{err: server.RevokeLeftovers(ctx, r.State.FormerBootstrapTokens)}
 	}
+}
+
+func (s *Rotator) restartNetwork(ctx context.Context, server *workload.APIServer, r *rotation.Rotation, since time.Time) outcome {
+	var newHost string
+	if r.Has(secrets.Endpoint) {
+		newHost = apiendpoint.Parse(r.Move.InUse).Host
+	}
+
+	restarting, err := server.RestartNetwork(ctx, newHost, since, s.Clock.Now())
+	if len(restarting) == 0 || err != nil {
+		return outcome{err: err}
+	}
+
+	s.WakeScheduler(restartPollInterval)
+
+	return outcome{waitsFor: "the restart of " + prose.Names(restarting)}
 }
 
 // surveyPods notes when all pods will have new tokens, and which still name the old endpoint.

@@ -73,8 +73,8 @@ func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 	if m.Running != nil {
 		running := tokenSettingsOf(m.Running)
 
-		// Going back to the defaults only warns. It either undoes a harmful patch, or results from a changed endpoint, which
-		// Ichor never applies to a running node.
+		// Going back to the defaults only warns. It either undoes a harmful patch, or results from a changed endpoint, whose
+		// move accepts both issuers.
 		restoresDefaults := len(desired.rejects(defaults, false)) == 0 && len(defaults.rejects(desired, false)) == 0
 
 		if findings := desired.rejects(running, !restoresDefaults); len(findings) > 0 {

@@ -101,21 +101,28 @@ func Candidates(c *schedule.Input, r *Rotation, tcp *controlplanev1.TalosControl
 	return candidates
 }
 
-// EndpointOfNodes returns the URL that all control-plane nodes have whose config is known, or "".
-func EndpointOfNodes(c *schedule.Input) string {
+// EndpointToRecord returns the URL to record as in use. That is the wanted one once all control-plane nodes have it, and
+// it works. So a mistake in a new cluster, or an edit from before the first record, starts no move. Without a control
+// plane there is nothing to move, and the wanted one applies at once.
+func EndpointToRecord(c *schedule.Input, move apiendpoint.Record, wanted clusterv1.APIEndpoint) string {
 	var found []string
 
 	for i := range c.Machines {
-		if m := &c.Machines[i]; m.ControlPlane && m.Assessment.Endpoint != "" {
+		if m := &c.Machines[i]; m.ControlPlane {
 			found = append(found, m.Assessment.Endpoint)
 		}
 	}
 
-	if found = slices.Compact(found); len(found) != 1 {
+	switch found = slices.Compact(found); {
+	case move.Running():
+		return move.InUse
+	case len(found) == 0 && move.Differs(wanted):
 		return ""
+	case len(found) == 1 && found[0] != "" && apiendpoint.Spells(found[0], wanted) && !c.Disconnected:
+		return found[0]
+	default:
+		return move.InUse
 	}
-
-	return found[0]
 }
 
 // Decision is the next step of a rotation. The zero value means that none is pending.
@@ -205,7 +212,7 @@ func decide(c *schedule.Input, r *Rotation) Decision {
 	}
 
 	if task := r.nextTask(); task != "" {
-		decision := waitingFor("task " + string(task))
+		decision := waitingFor(taskWords[task])
 		decision.Task = task
 
 		return decision

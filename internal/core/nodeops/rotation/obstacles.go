@@ -5,7 +5,10 @@ package rotation
 import (
 	"slices"
 
+	"k8s.io/utils/ptr"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -91,6 +94,10 @@ func (r *Rotation) subjectObstacle(c *schedule.Input, subject secrets.Subject) s
 			namesOf(c, func(m *nodeops.Machine) bool { return m.ControlPlane && m.Assessment.InContainer }),
 		},
 		{
+			[]secrets.Subject{secrets.EtcdCA}, "each reboot of a control plane this small stops the Kubernetes API; withdraw the request, or set ",
+			only(rebootsCostQuorum(c), "spec.nodeOperations.allowDowntime"),
+		},
+		{
 			[]secrets.Subject{secrets.TalosCA, secrets.JoinToken}, "Ichor would be locked out; first adopt, reset or delete the retained TalosHosts ",
 			prose.Names(r.Retained),
 		},
@@ -109,6 +116,14 @@ func only(condition bool, text string) string {
 	}
 
 	return text
+}
+
+func rebootsCostQuorum(c *schedule.Input) bool {
+	const smallestWithSpare = 3
+
+	members := lists.Count(c.Machines, func(m nodeops.Machine) bool { return m.ControlPlane })
+
+	return members < smallestWithSpare && !ptr.Deref(c.Spec.AllowDowntime, false)
 }
 
 func before114(m *nodeops.Machine) bool {

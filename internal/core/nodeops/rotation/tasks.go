@@ -15,9 +15,9 @@ import (
 // The tasks. Their names are stored: never rename one.
 const (
 	TakeSnapshot        phases.Task = "TakeSnapshot"
-	ProveEndpoint       phases.Task = "ProveEndpoint"
+	VerifyEndpoint      phases.Task = "VerifyEndpoint"
 	RewriteSecrets      phases.Task = "RewriteSecrets"
-	RestartProxy        phases.Task = "RestartProxy"
+	RestartNetwork      phases.Task = "RestartNetwork"
 	SurveyPods          phases.Task = "SurveyPods"
 	AwaitConsent        phases.Task = "AwaitConsent"
 	AwaitTokens         phases.Task = "AwaitTokens"
@@ -32,14 +32,27 @@ var tasks = []struct {
 	subjects []secrets.Subject
 }{
 	{phases.Accept, TakeSnapshot, []secrets.Subject{secrets.EtcdCA, secrets.EncryptionKey}},
-	{phases.Accept, ProveEndpoint, []secrets.Subject{secrets.Endpoint}},
-	{phases.Issue, RestartProxy, []secrets.Subject{secrets.Endpoint}},
+	{phases.Accept, VerifyEndpoint, []secrets.Subject{secrets.Endpoint}},
+	{phases.Issue, RestartNetwork, []secrets.Subject{secrets.ServiceAccountKey, secrets.Endpoint}},
 	{phases.Issue, SurveyPods, []secrets.Subject{secrets.ServiceAccountKey, secrets.Endpoint}},
 	{phases.Issue, RewriteSecrets, []secrets.Subject{secrets.EncryptionKey, secrets.RestoredData}},
 	{phases.Issue, AwaitConsent, []secrets.Subject{secrets.Endpoint}},
 	{phases.Issue, AwaitTokens, []secrets.Subject{secrets.ServiceAccountKey, secrets.Endpoint}},
 	{phases.Issue, ReissueTokenSecrets, []secrets.Subject{secrets.ServiceAccountKey, secrets.RestoredData}},
 	{phases.Drop, RevokeLeftovers, []secrets.Subject{secrets.KubernetesCA, secrets.AggregatorCA, secrets.BootstrapToken}},
+}
+
+// taskWords follow "waiting for".
+var taskWords = map[phases.Task]string{
+	TakeSnapshot:        "an etcd snapshot",
+	VerifyEndpoint:      "a test of the new endpoint",
+	RestartNetwork:      "the restart of kube-proxy and the CNI",
+	SurveyPods:          "the list of pods",
+	RewriteSecrets:      "all Secrets to be encrypted with the new key",
+	AwaitConsent:        "your consent",
+	AwaitTokens:         "the pods to get new tokens",
+	ReissueTokenSecrets: "the Secrets of service accounts to get new tokens",
+	RevokeLeftovers:     "the deletion of the old bootstrap tokens and client CAs",
 }
 
 // nextTask returns the first task of the current phase that is not done, or "".
@@ -90,7 +103,7 @@ func TokensWait(renewal phases.Renewal, starts []time.Time, now time.Time) strin
 		return ""
 	}
 
-	return "the kubelets to renew the tokens of running pods, until " + until.UTC().Format(time.RFC3339) + ". To go on sooner, restart each kubelet"
+	return "the kubelets to renew the tokens of running pods, until " + until.UTC().Format(time.RFC3339) + ". To continue sooner, restart each kubelet"
 }
 
 // DropQuestion asks whether the old endpoint may go.

@@ -10,6 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
 	"github.com/maesh-dev/ichor/internal/core/phases"
@@ -19,6 +20,7 @@ import (
 func rotating(subjects ...secrets.Subject) *fixture {
 	r := newRotation(rotation.Trust{})
 	r.Subjects = subjects
+	r.Spec.AllowDowntime = new(true)
 	r.Unserved = func() string { return "" }
 	r.Each("", func(m *nodeops.Machine) { m.Assessment.Current.Version = "v1.14.7" })
 
@@ -32,6 +34,7 @@ func TestObstacleOfOneSecretHoldsNoOther(t *testing.T) {
 	}{
 		"first upgrade a2":          {secrets.EncryptionKey, func(r *fixture) { r.Get("a2").Assessment.Current.Version = "v1.13.9" }},
 		"the container of cp1":      {secrets.EtcdCA, func(r *fixture) { r.Get("cp1").Assessment.InContainer = true }},
+		"allowDowntime":             {secrets.EtcdCA, func(r *fixture) { r.Spec.AllowDowntime = nil; r.Get("cp1").ControlPlane = false }},
 		"keyDocumentsSecretRef":     {secrets.ServiceAccountKey, func(r *fixture) { r.KeyDocuments = true }},
 		"turn KubeSpan off":         {secrets.DiscoverySecret, func(r *fixture) { r.Get("b1").Assessment.KubeSpan = true }},
 		"retained TalosHosts w9":    {secrets.JoinToken, func(r *fixture) { r.Retained = []string{"w9"} }},
@@ -63,7 +66,8 @@ func TestOldKeysGoOnlyAfterTheirTasks(t *testing.T) {
 		r.State.Progress = r.State.After(task)
 	}
 
-	NewWithT(t).Expect(r.State.Done).To(HaveExactElements(rotation.SurveyPods, rotation.RewriteSecrets, rotation.AwaitTokens, rotation.ReissueTokenSecrets))
+	NewWithT(t).Expect(r.State.Done).To(HaveExactElements(
+		rotation.RestartNetwork, rotation.SurveyPods, rotation.RewriteSecrets, rotation.AwaitTokens, rotation.ReissueTokenSecrets))
 	NewWithT(t).Expect(r.decide().Advance).To(BeTrue())
 }
 
@@ -79,4 +83,26 @@ func TestTokensAreRenewedInTimeOrByARestartOfEveryKubelet(t *testing.T) {
 	g.Expect(rotation.TokensWait(renewal, []time.Time{after(1), after(2)}, after(4))).To(BeEmpty())
 	g.Expect(rotation.RenewalFrom(switched, 1000*time.Hour).Until).To(BeTemporally("<", after(25*60)))
 	g.Expect(rotation.RenewalFrom(switched, 0).Until).To(Equal(switched))
+}
+
+func TestEndpointIsRecordedOnlyOnceItIsWantedAndWorks(t *testing.T) {
+	const old, edited = "https://192.0.2.10:6443", "https://api.example.com:6443"
+
+	g := NewWithT(t)
+	r := rotating()
+	r.Each("cp", func(m *nodeops.Machine) { m.Assessment.Endpoint = old })
+
+	toRecord := func(recorded, wanted string) string {
+		return rotation.EndpointToRecord(&r.Input, apiendpoint.Record{InUse: recorded}, apiendpoint.Parse(wanted))
+	}
+
+	g.Expect(toRecord("", old)).To(Equal(old))
+	g.Expect(toRecord(old, edited)).To(Equal(old))
+	g.Expect(toRecord("", edited)).To(BeEmpty(), "an upgrade of Ichor must not start the edit that an earlier release has held")
+
+	r.Disconnected = true
+	g.Expect(toRecord("", old)).To(BeEmpty(), "it may be a mistake")
+
+	r.Machines = nil
+	g.Expect(toRecord(old, edited)).To(BeEmpty())
 }
