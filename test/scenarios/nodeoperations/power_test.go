@@ -131,3 +131,26 @@ func TestClusterThatIsOffIsReportedAsOffAndLosesNoMachine(t *testing.T) {
 	c.Expect(c.undeleted()).To(ConsistOf(machines))
 	c.Expect(c.mustRun("history")).To(And(ContainSubstring("shut the cluster down"), ContainSubstring("return the cluster to service")))
 }
+
+// The topology controller must leave the requests alone, and the class' health check the Machines.
+func TestClusterOfAClassIsMaintainedAndShutDown(t *testing.T) {
+	c := clusterOfTheClass(t, controlplanev1.InPlaceRollout)
+	c.Watch.Pause(invariants.Disturbances)
+	c.Watch.Pause(invariants.Quorum)
+
+	machines := c.undeleted()
+
+	c.mustRun("maintenance", "start", c.workers[0], "--power-off")
+	c.reports(controlplanev1.InMaintenanceReason)
+	c.mustRun("shutdown", "--yes")
+	c.Plans(controlplanev1.ShutDownReason, "switch its machines on")
+	time.Sleep(30 * time.Second)
+
+	for _, name := range c.all() {
+		c.Expect(c.Node(name).PowerOn(c.Ctx)).To(Succeed())
+	}
+
+	c.mustRun("maintenance", "end", c.workers[0])
+	c.upToDate()
+	c.Expect(c.undeleted()).To(ConsistOf(machines))
+}

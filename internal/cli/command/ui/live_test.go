@@ -264,6 +264,11 @@ func TestPagesShowWhatRuns(t *testing.T) {
 			{"/", "clusters", `Needs you .* Machine c needs you: volume data is lost`},
 			{cluster, "summary", `^Cluster demo Needs you .* c : volume data is lost Now a In progress`},
 		}},
+		"maintenance and shutdown": {func(m *management) {
+			m.plan.Nodes[0].Step = nodeops.StepOutOfService
+			m.block(0, controlplanev1.InMaintenanceReason, "new memory")
+			m.history = []controlplanev1.HistoryEntry{{ID: "1", Kind: "Shutdown", StartTime: metav1.NewTime(time.Now().Add(-time.Hour)), Result: "Succeeded"}}
+		}, []shown{{cluster, "nodes", `OutOfService.*new memory`}, {cluster, "history", `Shutdown Succeeded`}}},
 		"history": {func(m *management) {
 			start := metav1.NewTime(time.Now().Add(-3 * time.Hour).Truncate(time.Second))
 			m.history = []controlplanev1.HistoryEntry{
