@@ -144,7 +144,7 @@ var table = map[string]Row{
 	controlplanev1.StorageBlockedReason:         {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.WaitingForSchematicReason:    {Class: Wait},
 	controlplanev1.WaitingForSnapshotReason:     {Class: Wait, Expected: true, HoldsPlanned: true},
-	controlplanev1.EndpointMoveBlockedReason:    {Class: NeedsUser, AdvisesEdit: true},
+	controlplanev1.EndpointMoveBlockedReason:    {Class: NeedsUser},
 	controlplanev1.CARotationBlockedReason:      {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.TalosCAMismatchReason:        {Class: NeedsUser, Urgency: 1},
 	controlplanev1.OperationPostponedReason:     {Class: Wait, HoldsPlanned: true},

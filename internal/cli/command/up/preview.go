@@ -107,6 +107,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 
 	if len(p.lines) > 0 {
 		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now, pending)
+		p.addMove(afterSide.Findings)
 	}
 
 	staying := now
@@ -279,6 +280,15 @@ func (p *preview) addRebootRequests(c *changes, now snapshot) {
 			for _, m := range now.machinesOf(each.Ref) {
 				p.disruptions.Add(consent.Reboots, consent.HostOf(m))
 			}
+		}
+	}
+}
+
+// addMove lists the phases that follow an edit of the endpoint.
+func (p *preview) addMove(found *analysis.Findings) {
+	for _, finding := range found.All() {
+		if finding.Path == analysis.EndpointPath {
+			p.lines = append(p.lines, "Note: "+finding.Message)
 		}
 	}
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rotation"
 )
 
+// EndpointPath is that of a finding about the endpoint.
+const EndpointPath = "spec.controlPlaneEndpoint"
+
 // showMoves reports each edited endpoint as a move. The machines are compared with the earlier one, because that is
 // what they keep until Ichor has tested the new one.
 func (c *fileComparison) showMoves() {
@@ -39,6 +42,6 @@ func (fs *Findings) noteMove(cluster *clusterv1.Cluster) {
 	wanted := cluster.Spec.ControlPlaneEndpoint
 
 	if record := apiendpoint.Of(cluster); wanted.IsValid() && record.Differs(wanted) {
-		fs.warn(manifest.RefTo(machineconfig.KindCluster, cluster), "spec.controlPlaneEndpoint", "", "%s", rotation.Phases(record.InUse, apiendpoint.URL(wanted)))
+		fs.warn(manifest.RefTo(machineconfig.KindCluster, cluster), EndpointPath, "", "%s", rotation.Phases(record.InUse, apiendpoint.URL(wanted)))
 	}
 }
