@@ -43,7 +43,6 @@ func (a *APIServer) SystemPods(ctx context.Context) rotation.Pods {
 	pods := rotation.Pods{Published: secrets.Fingerprints([]byte(published.Data[corev1.ServiceAccountRootCAKey]))}
 
 	add := func(kind, name string, template *corev1.PodTemplateSpec, state controller) {
-
 		pods.System = append(pods.System, rotation.SystemWorkload{
 			Workload:    nodeops.Workload{Kind: kind, Namespace: metav1.NamespaceSystem, Name: name},
 			HostNetwork: template.Spec.HostNetwork, Restarted: restartTime(template.Annotations), Complete: state.complete(),

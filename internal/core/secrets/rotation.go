@@ -76,7 +76,7 @@ func (r Rotation) Rotates(subject Subject) bool {
 
 // RequestFor returns the request that started the last rotation of a subject, or "" if there has been none.
 func (r Rotation) RequestFor(subject Subject) string {
-	switch subject { //nolint:exhaustive // Only these have a field of their own.
+	switch subject {
 	case TalosCA:
 		return r.Request
 	case KubernetesCA:

@@ -98,7 +98,7 @@ func (r *Rotation) start(step Step, bundle *Bundle, now time.Time) error {
 	r.Progress = phases.Enter(phases.Accept, now)
 	r.New = first.fingerprint()
 
-	switch r.Subject { //nolint:exhaustive // Only these have fields of their own.
+	switch r.Subject {
 	case TalosCA:
 		r.Request = step.Requests[TalosCA]
 		r.Accepted, r.NewKey, r.StalePods = first.Crt, first.Key, ""

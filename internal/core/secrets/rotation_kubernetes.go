@@ -13,10 +13,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/maesh-dev/ichor/internal/core/phases"
 	"github.com/siderolabs/crypto/x509"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/phases"
 )
 
 const (

@@ -47,6 +47,12 @@ func (c *cluster) mustRun(args ...string) string {
 	return output
 }
 
+// keeps asserts that no Machine is replaced for a while.
+func (c *cluster) keeps(machines []string, period time.Duration) {
+	c.t.Helper()
+	c.Consistently(c.undeleted, period, 10*time.Second).Should(ConsistOf(machines))
+}
+
 func replicaNames(c *cluster, sim *scenario.Longhorn) (names []string) {
 	state, err := sim.State(c.Ctx)
 	c.Expect(err).NotTo(HaveOccurred())
@@ -78,7 +84,7 @@ func TestNodesInMaintenanceAreNeitherReplacedNorRebuilt(t *testing.T) {
 		c.mustRun("maintenance", "start", name, "--power-off", "--for", absence.String(), "--reason", "new memory")
 		c.reports(controlplanev1.InMaintenanceReason, name, "new memory", "Rebuilds are paused")
 		c.Expect(c.machine(name).Annotations).To(HaveKey(clusterv1.MachineSkipRemediationAnnotation))
-		time.Sleep(absence - time.Minute)
+		c.keeps(machines, absence-time.Minute)
 
 		c.Expect(c.Node(name).State()).To(Equal(talossim.NodeOff))
 		c.Expect(c.ControlPlane().Status.Plan.Reason).To(Equal(controlplanev1.InMaintenanceReason))
@@ -116,14 +122,14 @@ func TestClusterThatIsOffIsReportedAsOffAndLosesNoMachine(t *testing.T) {
 
 	c.Expect(c.mustRun("shutdown", "--yes")).To(ContainSubstring("switches off the control plane"))
 	c.Plans(controlplanev1.ShutDownReason, "switch its machines on")
-	time.Sleep(tier.Pick(10*time.Second, 11*time.Minute))
+	c.keeps(machines, tier.Pick(10*time.Second, 11*time.Minute))
 	c.AwaitCondition(&controlplanev1.TalosControlPlane{}, c.ControlPlane().Name, clusterv1.AvailableCondition, metav1.ConditionFalse, "shut down")
 
 	for _, name := range c.all()[1:] {
 		c.Expect(c.Node(name).PowerOn(c.Ctx)).To(Succeed())
 	}
 
-	time.Sleep(11 * time.Minute)
+	c.keeps(machines, 11*time.Minute)
 	c.reports(controlplanev1.StartOverdueReason, "switch on Machine "+c.controlPlanes[0])
 	c.Expect(c.Node(c.controlPlanes[0]).PowerOn(c.Ctx)).To(Succeed())
 
@@ -144,7 +150,7 @@ func TestClusterOfAClassIsMaintainedAndShutDown(t *testing.T) {
 	c.reports(controlplanev1.InMaintenanceReason)
 	c.mustRun("shutdown", "--yes")
 	c.Plans(controlplanev1.ShutDownReason, "switch its machines on")
-	time.Sleep(30 * time.Second)
+	c.keeps(machines, 30*time.Second)
 
 	for _, name := range c.all() {
 		c.Expect(c.Node(name).PowerOn(c.Ctx)).To(Succeed())

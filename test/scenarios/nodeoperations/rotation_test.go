@@ -219,13 +219,13 @@ func TestOnlyControlPlaneNodeGetsTheJoinTokenLast(t *testing.T) {
 
 	c.edit("w2", func(meta *metav1.ObjectMeta) { meta.Labels[controlplanev1.LockLabel] = "" })
 	c.mustRun("rotate", "join-token", "--yes")
-	c.until("the token of w1", func() bool { return !hasOldToken("w1") })
-	time.Sleep(10 * time.Second)
+	c.until("the token of w1", func() bool {
+		return !hasOldToken("w1") && c.machine("w1").Annotations[controlplanev1.OperationAnnotation] == ""
+	})
 
 	c.Node("w1").PowerOff()
 	c.Expect(c.Node("w1").PowerOn(c.Ctx)).To(Succeed())
-	time.Sleep(20 * time.Second)
-	c.Expect(hasOldToken(c.controlPlanes[0])).To(BeTrue())
+	c.Consistently(hasOldToken, 20*time.Second, time.Second).WithArguments(c.controlPlanes[0]).Should(BeTrue())
 
 	c.edit("w2", func(meta *metav1.ObjectMeta) { delete(meta.Labels, controlplanev1.LockLabel) })
 	c.until("the end", func() bool { return c.caPhase() == "" })

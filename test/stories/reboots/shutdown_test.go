@@ -228,7 +228,9 @@ func TestClusterThatManagesItselfIsShutDownAndStarts(t *testing.T) {
 				HaveField("Unschedulable", false), HaveField("Taints", ContainElement(HaveField("Key", controlplanev1.ShutdownTaint)))))
 		}
 
-		c.RunUntil("all nodes are off", func() bool { return !slices.ContainsFunc(c.Nodes(""), func(n *talossim.Node) bool { return !isOff(n) }) })
+		c.RunUntil("all nodes are off", func() bool {
+			return !slices.ContainsFunc(c.Nodes(""), func(n *talossim.Node) bool { return !isOff(n) })
+		})
 		c.KillManager()
 		c.SwitchOn("")
 		c.RunFor(time.Minute)
@@ -240,7 +242,9 @@ func TestClusterThatManagesItselfIsShutDownAndStarts(t *testing.T) {
 
 func TestShutdownIsRefusedOrExpires(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
-		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) { tcp.Spec.Shutdown.Time = metav1.NewTime(time.Now().Add(-2 * power.Lifetime)) })
+		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
+			tcp.Spec.Shutdown.Time = metav1.NewTime(time.Now().Add(-2 * power.Lifetime))
+		})
 		c.RunFor(time.Minute)
 		c.Expect(c.Plan().Warnings).To(ContainElement(ContainSubstring("has expired")))
 

@@ -353,11 +353,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		return nil, err
 	}
 
-	c.Revision = nodeops.Revision(c.SettingsRevision).With(fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
-
-	if move := apiendpoint.Of(s.Cluster); move.Running() { // its phases change no generation
-		c.Revision = c.Revision.With(fmt.Sprint(move.InUse, move.Overlap()))
-	}
+	c.Revision = s.withClusterInputs(nodeops.Revision(c.SettingsRevision), state.Bundle)
 
 	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
 	if err != nil {
@@ -404,4 +400,15 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 	}
 
 	return c, nil
+}
+
+// withClusterInputs adds the Cluster, its control plane and its secrets to a revision.
+func (s *pass) withClusterInputs(revision nodeops.Revision, bundle *corev1.Secret) nodeops.Revision {
+	revision = revision.With(fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(bundle)))
+
+	if move := apiendpoint.Of(s.Cluster); move.Running() { // its phases change no generation
+		return revision.With(fmt.Sprint(move.InUse, move.Overlap()))
+	}
+
+	return revision
 }

@@ -3,8 +3,8 @@
 package remedy_test
 
 import (
-	"reflect"
 	"context"
+	"reflect"
 	"testing"
 
 	. "github.com/onsi/gomega"

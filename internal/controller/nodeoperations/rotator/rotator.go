@@ -99,7 +99,7 @@ func (s *Rotator) carryOut(ctx context.Context, r *rotation.Rotation, decision r
 	clear(s.Memory.RestartsFailing)
 	ctrl.LoggerFrom(ctx).Info("Advanced the rotation", "subjects", stored.Subjects(), "phase", stored.Phase, "finished", !stored.Running())
 
-	switch stored.Subject { //nolint:exhaustive // Only these have a reason of their own.
+	switch stored.Subject {
 	case secrets.TalosCA:
 		s.Event(s.TCP, corev1.EventTypeNormal, "TalosCARotation", "RotateCA", rotation.Describe(stored))
 	case secrets.KubernetesCA:

@@ -45,7 +45,7 @@ func (s *Rotator) perform(ctx context.Context, r *rotation.Rotation, decision ro
 	case result.err != nil:
 		s.WakeScheduler(restartPollInterval)
 
-		return retrying(decision, result.err), nil
+		return retrying(decision, result.err), nil //nolint:nilerr // The plan reports it.
 	case result.waitsFor != "":
 		return r.Waits(result.waitsFor, result.needsUser), nil
 	}

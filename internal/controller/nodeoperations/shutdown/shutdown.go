@@ -78,10 +78,10 @@ func (r *Runner) Run(ctx context.Context) (Result, error) {
 		}
 
 		// The next pass reads the nodes again before it switches them off. It also lets the other controllers see the record.
-		switch next := r.record.Step; {
-		case next == step:
+		switch next := r.record.Step; next { //nolint:exhaustive // The others follow at once.
+		case step:
 			return Result{Step: step, Status: r.record.Status(&r.input, waitsFor), Machines: r.input.Machines}, nil
-		case next == power.StepProtect, next == power.StepWorkers, next == power.StepControlPlane:
+		case power.StepProtect, power.StepWorkers, power.StepControlPlane:
 			return Result{Step: next, Status: r.record.Status(&r.input, ""), Machines: r.input.Machines}, nil
 		}
 	}

@@ -117,7 +117,7 @@ func (r *Runner) connect(ctx context.Context) (client.Client, error) {
 }
 
 func (r *Runner) inCluster(ctx context.Context, cluster workload.Shutdown) (waitsFor string, _ error) {
-	switch r.record.Step { //nolint:exhaustive // See dispatch.
+	switch r.record.Step {
 	case power.StepCordon:
 		return "", r.hold(ctx, cluster, true)
 	case power.StepStopWorkloads:

@@ -86,19 +86,23 @@ func (r *Rotation) subjectObstacle(c *schedule.Input, subject secrets.Subject) s
 		{needDocuments, "Talos before 1.14 cannot accept a second " + subject.String() + "; first upgrade ", namesOf(c, before114)},
 		{needDocuments, "withdraw the request, because Ichor cannot replace the keys and issuers in ", only(r.KeyDocuments, "spec.keyDocumentsSecretRef")},
 		{
-			[]secrets.Subject{secrets.DiscoverySecret}, "nodes with different secrets would lose their tunnels; turn KubeSpan off meanwhile on ",
+			[]secrets.Subject{secrets.DiscoverySecret},
+			"nodes with different secrets would lose their tunnels; turn KubeSpan off meanwhile on ",
 			namesOf(c, func(m *nodeops.Machine) bool { return m.Assessment.KubeSpan }),
 		},
 		{
-			[]secrets.Subject{secrets.EtcdCA}, "withdraw the request, because Talos cannot reboot in the container of ",
+			[]secrets.Subject{secrets.EtcdCA},
+			"withdraw the request, because Talos cannot reboot in the container of ",
 			namesOf(c, func(m *nodeops.Machine) bool { return m.ControlPlane && m.Assessment.InContainer }),
 		},
 		{
-			[]secrets.Subject{secrets.EtcdCA}, "each reboot of a control plane this small stops the Kubernetes API; withdraw the request, or set ",
+			[]secrets.Subject{secrets.EtcdCA},
+			"each reboot of a control plane this small stops the Kubernetes API; withdraw the request, or set ",
 			only(rebootsCostQuorum(c), "spec.nodeOperations.allowDowntime"),
 		},
 		{
-			[]secrets.Subject{secrets.TalosCA, secrets.JoinToken}, "Ichor would be locked out; first adopt, reset or delete the retained TalosHosts ",
+			[]secrets.Subject{secrets.TalosCA, secrets.JoinToken},
+			"Ichor would be locked out; first adopt, reset or delete the retained TalosHosts ",
 			prose.Names(r.Retained),
 		},
 	} {

@@ -74,7 +74,7 @@ func TestOldKeysGoOnlyAfterTheirTasks(t *testing.T) {
 func TestTokensAreRenewedInTimeOrByARestartOfEveryKubelet(t *testing.T) {
 	g := NewWithT(t)
 	switched := time.Date(2027, 1, 9, 12, 0, 0, 0, time.UTC)
-	after := func(minutes time.Duration) time.Time { return switched.Add(minutes * time.Minute) }
+	after := func(minutes int) time.Time { return switched.Add(time.Duration(minutes) * time.Minute) }
 	renewal := rotation.RenewalFrom(switched, time.Hour)
 
 	g.Expect(rotation.TokensWait(renewal, []time.Time{after(1), {}}, after(50))).To(ContainSubstring("12:51:30"))

@@ -99,7 +99,7 @@ func (l *liveChange) decide(t *testing.T) {
 		l.HoldsVIP = false
 	case steps.Pull, steps.EvictReplicas, steps.Drain, steps.Install, steps.Reboot, steps.RebootAgain, steps.Rollback, steps.Revert,
 		steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook, steps.StartCanary, steps.StopCanary, steps.RestartKubelet,
-		steps.DropFallback:
+		steps.DropFallback, steps.HandOver, steps.PauseRebuilds, steps.PowerOff:
 		t.Errorf("a live change leads to %T", action)
 	}
 

@@ -69,8 +69,8 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.WarnedAt = nodeops.Stamp(o.Now)
 	}
 
-	if work.JoinToken != "" && nodeops.Hash(o.Node.Active) == work.ConfigHash {
-		s.History.JoinToken = work.JoinToken
+	if nodeops.Hash(o.Node.Active) == work.ConfigHash {
+		s.History.JoinToken = cmp.Or(work.JoinToken, s.History.JoinToken)
 	}
 
 	// ConfigChangedAt lets a later revert pass closed gates, because this change may have closed them. A revert without
