@@ -151,7 +151,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 
 	// retry, abort and reboot edit the worker's TalosNode. enable-operations and rotate-ca edit the control plane's.
 	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),
-		run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
+		run("enable", ""), run("rotate-ca", ""), get(worker), get(cp), get(tcp))).To(Succeed())
 
 	nodes := &controlplanev1.TalosNodeList{}
 	set := Not(BeEmpty())

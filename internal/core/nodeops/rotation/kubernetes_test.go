@@ -45,6 +45,7 @@ func kubernetesRotation(phase phases.Phase) *fixture {
 	k.Subjects = []secrets.Subject{secrets.KubernetesCA}
 	k.Pods = func() rotation.Pods { return k.pods }
 	k.State = secrets.Rotation{Subject: secrets.KubernetesCA, Progress: phases.Progress{Phase: phase}, New: "new", Replaced: []string{"old"}}
+	k.State.Done = []phases.Task{rotation.RevokeLeftovers}
 
 	return k
 }
