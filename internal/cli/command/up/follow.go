@@ -186,7 +186,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	}
 
 	if s.plan.CARotation != "" {
-		f.print("CA", s.plan.CARotation)
+		f.print("Phase", s.plan.CARotation)
 	}
 
 	if err := f.writeCredentials(reading); err != nil {
