@@ -316,8 +316,8 @@ func pendingMachines(c *schedule.Input) string {
 	}
 
 	switch {
-	case len(c.Machines) == 0:
-		return "the Cluster to have Machines"
+	case !slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return m.ControlPlane }): // a former member may still respond
+		return "the Cluster to have control-plane Machines"
 	case len(problems) > 0:
 		return prose.Named(problems)
 	case len(working) > 0:

@@ -4,6 +4,7 @@ package rotation_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -69,6 +70,16 @@ func TestOldKeysGoOnlyAfterTheirTasks(t *testing.T) {
 	NewWithT(t).Expect(r.State.Done).To(HaveExactElements(
 		rotation.RestartNetwork, rotation.SurveyPods, rotation.RewriteSecrets, rotation.AwaitTokens, rotation.ReissueTokenSecrets))
 	NewWithT(t).Expect(r.decide().Advance).To(BeTrue())
+}
+
+// During a restore, only a former member can respond at the endpoint. Its Secrets are not those to rewrite.
+func TestNoTaskRunsWithoutAControlPlane(t *testing.T) {
+	r := rotating(secrets.RestoredData)
+	r.State.Phase = phases.Issue
+	NewWithT(t).Expect(r.decide().Task).To(Equal(rotation.RewriteSecrets))
+
+	r.Machines = slices.DeleteFunc(r.Machines, func(m nodeops.Machine) bool { return m.ControlPlane })
+	NewWithT(t).Expect(r.decide()).To(And(HaveField("Task", BeEmpty()), HaveField("Advance", false)))
 }
 
 func TestTokensAreRenewedInTimeOrByARestartOfEveryKubelet(t *testing.T) {
