@@ -90,6 +90,7 @@ func TestPendingRebootOfAnEarlierReleaseSurvivesANewTalosNodeAndCanBeCanceled(t 
 		c.Reports(controlplanev1.MachineLockedReason)
 
 		c.Request("w1", func(spec *controlplanev1.TalosNodeSpec) { spec.Reboot = "" })
+		c.RunFor(bubble.Tick) // another reconciler delivers the request, which the unlock could overtake
 		c.Unlock("w1")
 		c.Converge()
 		c.Expect(c.Order()).To(BeEmpty())
