@@ -31,7 +31,7 @@ func TestKubernetesCARotationSurvivesKillsAndReplacesTheSecretsFile(t *testing.T
 	l.Expect(exec.CommandContext(t.Context(), "cp", "-a", l.state(), colleague).Run()).To(Succeed()) // It keeps the owner.
 
 	l.succeeds("rotate-ca", "--kubernetes", "--dir", folder, "--yes")
-	l.Expect(l.up(2)).To(And(ContainSubstring("Rotates the Kubernetes CA"), ContainSubstring("rotate-ca --kubernetes --cancel")))
+	l.Expect(l.up(2)).To(And(ContainSubstring("Rotates the Kubernetes CA"), ContainSubstring("rotate kubernetes-ca --cancel")))
 
 	l.Expect(l.up(1, "--yes")).To(ContainSubstring("add --revoke-secrets-file"))
 

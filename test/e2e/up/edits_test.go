@@ -174,12 +174,13 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.succeeds("rotate-ca", "--dir", folder, "--yes")
 	declined := l.up(2)
 	l.Expect(declined).To(MatchRegexp(`this run also:\n +Rotates the Talos CA`))
-	l.Expect(l.follow(declined, "rotate-ca")).To(ContainSubstring("Canceled the request"))
+	l.Expect(l.follow(declined, "rotate")).To(ContainSubstring("Canceled the request"))
 	l.Expect(l.changes()).To(Equal(before))
 
-	// A changed endpoint is rejected.
+	// A changed endpoint keeps its state, and is a move, which these nodes are too old for.
 	l.edit("cluster.yaml", `host: "`+l.endpoint, `host: "lab.invalid`)
-	l.Expect(l.up(1)).To(ContainSubstring(l.state() + " holds the secrets of a Cluster lab with another endpoint"))
+	l.Expect(l.up(1, "--yes")).To(And(ContainSubstring(l.state()), ContainSubstring("three phases"), ContainSubstring("Talos before 1.14")))
+	l.Expect(l.changes()).To(Equal(before))
 	l.edit("cluster.yaml", `host: "lab.invalid`, `host: "`+l.endpoint)
 
 	// Without the state and the secrets file, up must not reinstall the hosts.
