@@ -168,15 +168,15 @@ var _ = Describe("The quick start", Ordered, func() {
 		Expect(user.run("cat >example.yaml <<'END'", strings.Join(codeBlocks(page, heading, "yaml"), "---\n"), "END",
 			"kubectl apply --dry-run=server -f example.yaml")).To(MatchRegexp("created|configured"))
 	},
-		Entry("layers", "README.md", "Layers"),
+		Entry("layers", "docs/concepts.md", "Layers"),
 		Entry("a mirror", "docs/how-to/registries.md", "Use a mirror"),
 		Entry("a health check", "docs/how-to/remediation.md", "Add a health check"),
 	)
 
-	It("renders the README's layers", func() {
+	It("renders the layers of the concepts page", func() {
 		// The example's TalosClusterConfig replaces the template's.
 		Expect(user.run("mkdir layers", "csplit --quiet --prefix layers/ --suffix-format %d.yaml my-cluster.yaml /^---/ '{*}'",
-			"rm $(grep -l '^kind: TalosClusterConfig' layers/*)", "cat >layers/readme.yaml <<'END'", codeBlocks("README.md", "Layers", "yaml")[0], "END",
+			"rm $(grep -l '^kind: TalosClusterConfig' layers/*)", "cat >layers/concepts.yaml <<'END'", codeBlocks("docs/concepts.md", "Layers", "yaml")[0], "END",
 			"kubectl create secret generic mirror --from-literal=password=example --dry-run=client -o yaml >layers/secret.yaml",
 			"clusterctl ichor validate --strict -f layers", "clusterctl ichor render -f layers --machine my-cluster-workers",
 		)).To(And(ContainSubstring("RegistryAuthConfig"), ContainSubstring("UserVolumeConfig"), ContainSubstring("vm.max_map_count")))
