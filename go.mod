@@ -19,6 +19,7 @@ require (
 	github.com/google/uuid v1.6.0
 	github.com/hashicorp/go-multierror v1.1.1
 	github.com/klauspost/compress v1.18.6
+	github.com/maesh-dev/ichor/api v0.0.0
 	github.com/minio/minio-go/v7 v7.0.99
 	github.com/mitchellh/go-wordwrap v1.0.1
 	github.com/onsi/ginkgo/v2 v2.32.0
@@ -261,5 +262,8 @@ require (
 )
 
 // Talos machinery v1.14.1 requires v1.16.3, which the module proxy used for development did not serve. A requirement cannot lower a
-// version, so this line does. Remove it once v1.16.3 or later downloads and the tests pass; `go install ...@version` then works.
+// version, so this line does. Remove it once v1.16.3 or later downloads and the tests pass.
 replace github.com/cosi-project/runtime => github.com/cosi-project/runtime v1.16.2
+
+// The API types are a module of their own, so that other programs can import them without the dependencies above.
+replace github.com/maesh-dev/ichor/api => ./api

@@ -7,7 +7,7 @@ updates:
       actions: {patterns: ["*"]}
 
   - package-ecosystem: gomod
-    directory: /
+    directories: [/, /api]
     schedule: {interval: weekly}
     groups:
       modules: {patterns: ["*"]}
