@@ -419,7 +419,7 @@ linters:
       # External types: omitzero omits empty values, which either mean unset or are rejected by the type's markers.
       - path: ^api/controlplane/
         linters: [kubeapilinter]
-        text: "^(optional|required)fields: field (RolloutSpec.After|ShutdownSpec.(Time|Deadline)|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|NodeOperationsStatus.WatchedUntil|TalosNodeStatus.Since|NodeOperation.(StartTime|Deadline)|HistoryEntry.(Start|End)Time|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
+        text: "^(optional|required)fields: field (RolloutSpec.After|ShutdownSpec.(Time|Deadline)|LastRemediationStatus.Time|PlanStatus.Since|EtcdSnapshotStatus.LastSuccessTime|NodeOperationsStatus.WatchedUntil|StageStatus.Until|Run.(HealthySince|Ended)|TalosNodeStatus.Since|NodeOperation.(StartTime|Deadline)|HistoryEntry.(Start|End)Time|\\w+.TalosConfigSpec|\\w+.InfrastructureRef) has a valid zero value"
       # No user writes the summary of the plan, which has the fields of the plan command's output.
       - path: ^api/controlplane/
         linters: [kubeapilinter]

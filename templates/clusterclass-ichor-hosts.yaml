@@ -69,6 +69,51 @@ spec:
             cron: {type: string, pattern: '^([^ ]+ ){4}[^ ]+$', maxLength: 128}
             durationMinutes: {type: integer, minimum: 1, maximum: 10080}
             timeZone: {type: string, minLength: 1, maxLength: 64}
+  - name: after
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: The Clusters that must run a new version or a shared patch first, and for how long. By default, nothing waits.
+        type: object
+        required: [clusterSelector, healthyMinutes]
+        properties:
+          clusterSelector: {type: object, x-kubernetes-preserve-unknown-fields: true}
+          healthyMinutes: {type: integer, minimum: 1, maximum: 129600}
+          namespaces: {type: array, maxItems: 64, items: {type: string, maxLength: 63}}
+  - name: gates
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: Conditions on objects of the workload cluster that must hold before each operation.
+        type: array
+        maxItems: 16
+        items:
+          type: object
+          required: [name, object, expression, message]
+          properties:
+            name: {type: string, minLength: 1, maxLength: 63}
+            object:
+              type: object
+              required: [apiVersion, kind]
+              properties:
+                apiVersion: {type: string, maxLength: 317}
+                kind: {type: string, maxLength: 63}
+                namespace: {type: string, maxLength: 63}
+                name: {type: string, maxLength: 253}
+                selector: {type: object, x-kubernetes-preserve-unknown-fields: true}
+            expression: {type: string, minLength: 1, maxLength: 2048}
+            message: {type: string, minLength: 1, maxLength: 256}
+            deletions: {type: string, enum: [Ignore, Hold]}
+  - name: upgradePath
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: With the mode Stepwise, one edit may cross several minor versions of Talos.
+        type: object
+        required: [mode]
+        properties:
+          mode: {type: string, enum: [Stepwise]}
+          talosVersions: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}
   - name: maxUnavailableWorkers
     required: false
     schema:
@@ -148,8 +193,8 @@ spec:
         path: /spec/template/spec/talosConfigSpec/patchRefs
         valueFrom: {template: '[{name: "{{ .builtin.cluster.name }}-control-plane"}]'}
   - name: nodeOperations
-    description: Creates the field for the next four patches. Remove this patch if you add nodeOperations to the template, which it would erase.
-    enabledIf: '{{ if or .mode .windows .maxUnavailableWorkers .etcdSnapshot }}true{{ end }}'
+    description: Creates the field for the next patches. Remove this patch if you add nodeOperations to the template, which it would erase.
+    enabledIf: '{{ if or .mode .windows .after .gates .upgradePath .maxUnavailableWorkers .etcdSnapshot }}true{{ end }}'
     definitions:
     - selector:
         apiVersion: controlplane.ichor.maesh.dev/v1alpha1
@@ -184,6 +229,42 @@ spec:
       - op: add
         path: /spec/template/spec/nodeOperations/windows
         valueFrom: {variable: windows}
+  - name: after
+    enabledIf: '{{ if .after }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/after
+        valueFrom: {variable: after}
+  - name: gates
+    enabledIf: '{{ if .gates }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/gates
+        valueFrom: {variable: gates}
+  - name: upgradePath
+    enabledIf: '{{ if .upgradePath }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/upgradePath
+        valueFrom: {variable: upgradePath}
   - name: maxUnavailableWorkers
     enabledIf: '{{ if .maxUnavailableWorkers }}true{{ end }}'
     definitions:

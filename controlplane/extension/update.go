@@ -42,7 +42,7 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	machine := &clusterv1.Machine{}
 	config := &bootstrapv1.TalosConfig{}
 	desiredConfig := &bootstrapv1.TalosConfig{}
-	_, tcp, err := e.controlPlaneOf(ctx, &desired.Machine)
+	cluster, tcp, err := e.controlPlaneOf(ctx, &desired.Machine)
 
 	if err := errors.Join(
 		err,
@@ -61,7 +61,7 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	cacheCurrent := machine.Spec.Version == desired.Machine.Spec.Version && equality.Semantic.DeepEqual(config.Spec, desiredConfig.Spec)
 	idle := tcp != nil && !state.Running()
 	onlyReported := idle && inplace.OnlyReported(tcp, machine.Labels)
-	awaitsWindow := idle && inplace.AwaitsWindow(tcp, machine.Labels, time.Now())
+	held := idle && inplace.Held(cluster, tcp, machine, time.Now())
 	plan := prose.PlanOf(machine.Namespace, machine.Spec.ClusterName)
 
 	switch {
@@ -73,8 +73,8 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 		return "", nil
 	case onlyReported:
 		return "Waiting, because node operations only report the changes of this Machine; " + plan + " names the setting", nil
-	case cacheCurrent && awaitsWindow:
-		// End the update now, or Cluster API would count the Machine as unavailable until the maintenance window. The
+	case cacheCurrent && held:
+		// End the update now, or Cluster API would count the Machine as unavailable until its window or stage. The
 		// node still gets the change, because the specs already have it.
 		return "", nil
 	default:

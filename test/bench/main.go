@@ -53,6 +53,9 @@ type sizes struct {
 	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
 	clusters, steadyIntervals int
 
+	// staged is the number of clusters in the larger run of the "stages" part.
+	staged int
+
 	// silent is the number of namespaces in the larger run of the "silent" part.
 	silent int
 
@@ -101,6 +104,7 @@ var parts = []part{
 	{"snapshot", measureSnapshot},
 	{"bucket", measureBucket},
 	{"clusters", measureClusters},
+	{"stages", measureStages},
 	{"hosts", measureHosts},
 	{"adopt", measureAdopt},
 	{"distinct", measureDistinct},
@@ -129,7 +133,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, validate, admit, operations, rollouts, upgrades, fleet, idle, tenant, silent, snapshot, bucket, clusters, hosts, adopt, distinct, nodes, scenario, overview, ui, up")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, validate, admit, operations, rollouts, upgrades, fleet, idle, tenant, silent, snapshot, bucket, clusters, stages, hosts, adopt, distinct, nodes, scenario, overview, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -150,6 +154,7 @@ func main() {
 	flag.IntVar(&s.fleet, "fleet", 1000, "rollouts, upgrades, fleet, idle, hosts, distinct, ui: number of nodes; idle and rollouts also run two fifths as many, and rollouts four times as many")
 	flag.IntVar(&s.clusters, "clusters", 50, "clusters: number of clusters")
 	flag.IntVar(&s.steadyIntervals, "steady", 2, "clusters: minutes to observe the idle clusters (0 to skip, also in rollouts)")
+	flag.IntVar(&s.staged, "staged", 100, "stages: number of clusters, which is compared with a tenth as many")
 	flag.IntVar(&s.silent, "silent", 30, "silent: number of namespaces whose nodes do not respond, which is compared with a third as many")
 	flag.IntVar(&s.lightNodes, "nodes", 200, "nodes: number of light nodes")
 	flag.IntVar(&s.nodeRounds, "node-rounds", 5, "nodes: number of times to start the light nodes")

@@ -98,6 +98,17 @@ type NodeOperationsStatus struct {
 	// +kubebuilder:validation:items:MaxLength=8192
 	Warnings []string `json:"warnings,omitempty"`
 
+	// stage is set for a cluster with nodeOperations.after.
+	// +optional
+	Stage StageStatus `json:"stage,omitempty,omitzero"`
+
+	// runs tells later stages what the cluster has run, and for how long.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=1024
+	Runs []Run `json:"runs,omitempty"`
+
 	// settingsRevision identifies the namespace's settings that the nodes were assessed against.
 	// +optional
 	// +kubebuilder:validation:MinLength=1

@@ -39,6 +39,11 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Windows []MaintenanceWindow `json:"windows,omitempty"`
 
+	// after makes a new Talos release, a new Kubernetes version and an edit of a shared patch wait until other Clusters
+	// have run it. By default, nothing waits.
+	// +optional
+	After EarlierStage `json:"after,omitempty,omitzero"`
+
 	// upgradePath lets one edit cross several minor versions of Talos and Kubernetes. Disabled by default.
 	// +optional
 	UpgradePath UpgradePathSpec `json:"upgradePath,omitempty,omitzero"`

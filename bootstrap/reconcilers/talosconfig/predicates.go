@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
@@ -28,8 +29,9 @@ func clusterChanged() predicate.Predicate {
 	return objects.Updated(func(before, now *clusterv1.Cluster) bool {
 		configAnnotationRemoved := metav1.HasAnnotation(before.ObjectMeta, bootstrapv1.ClusterConfigAnnotation) &&
 			!metav1.HasAnnotation(now.ObjectMeta, bootstrapv1.ClusterConfigAnnotation)
+		promoted := before.Annotations[controlplanev1.PromotedAnnotation] != now.Annotations[controlplanev1.PromotedAnnotation]
 
-		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) || configAnnotationRemoved ||
+		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) || configAnnotationRemoved || promoted ||
 			provisioned(before) != provisioned(now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
 	})
 }

@@ -17,11 +17,13 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/replacement"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -62,6 +64,12 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	slices.SortFunc(sets.Items, func(a, b clusterv1.MachineSet) int { return strings.Compare(a.Name, b.Name) })
 
 	plan := sync.OnceValues(func() (schedule.Plan, error) { return disruption.ReadPlan(ctx, r.Client, cluster) })
+
+	// The scheduler reports both errors.
+	if promoted, _ := stages.Of(cluster); promoted != nil {
+		config, _ := talos.ClusterConfig(ctx, r.Client, cluster)
+		input.HeldImages = promoted.HoldsNewImages(config)
+	}
 
 	input.ControlPlane = tcp
 	input.Deployments = deployments.Items

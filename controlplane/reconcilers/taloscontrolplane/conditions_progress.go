@@ -184,6 +184,11 @@ func (o *observation) withUpgradePath(machine *clusterv1.Machine, upToDate metav
 		return upToDate
 	}
 
+	first := "the earlier hops of the upgrade path"
+	if o.path.AwaitsStage() {
+		first = "the earlier stage"
+	}
+
 	return falseCondition(upToDate.Type, controlplanev1.MachineWaitingForUpgradePathReason,
-		fmt.Sprintf("* Version %s, %s required after the earlier hops of the upgrade path", machine.Spec.Version, spec.Version))
+		fmt.Sprintf("* Version %s, %s required after %s", machine.Spec.Version, spec.Version, first))
 }

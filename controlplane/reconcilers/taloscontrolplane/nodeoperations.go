@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -69,6 +70,13 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 	if lost := machineconfig.LostClusterConfig(seen.cluster, config); lost != nil && configErr == nil {
 		seen.snapshot.ControlPlane.ClusterConfigProblem = lost.Error()
 	}
+
+	promoted, err := stages.Of(seen.cluster)
+	if err != nil {
+		seen.snapshot.ControlPlane.ClusterConfigProblem = err.Error()
+	}
+
+	seen.snapshot.ControlPlane.HeldImages = promoted.HoldsNewImages(config)
 
 	return r.observeOutage(ctx, seen)
 }

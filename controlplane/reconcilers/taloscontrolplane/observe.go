@@ -35,6 +35,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 )
 
 // observation is the state that one reconcile reads before planning.
@@ -405,16 +406,21 @@ func (o *observation) machine(name string) *machine {
 	return nil
 }
 
-// upgradePath returns the path that limits the Kubernetes version of Machines, or the zero Path if none is enabled.
+// upgradePath returns the path that limits the Kubernetes version of Machines, or the zero Path if nothing does.
 func (r observer) upgradePath(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, all []clusterv1.Machine) upgradepath.Path {
-	if cluster == nil || !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
+	if cluster == nil {
 		return upgradepath.Path{}
 	}
 
-	// The error can be ignored: connecting to the nodes fails with it too, which is reported and stops the rollout.
-	config, _ := talos.ClusterConfig(ctx, r.client, cluster)
+	// The errors can be ignored: both are reported elsewhere, and stop the rollout.
+	promoted, _ := stages.Of(cluster)
 
-	return upgradepath.Of(tcp, config, all)
+	var config *bootstrapv1.TalosClusterConfig
+	if tcp.Spec.NodeOperations.UpgradePath.Enabled() {
+		config, _ = talos.ClusterConfig(ctx, r.client, cluster)
+	}
+
+	return upgradepath.Of(tcp, config, promoted, all)
 }
 
 // bundle returns the secrets bundle Secret, or nil, and any problem with the cluster's secrets.

@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -55,6 +56,7 @@ type facts struct {
 	Machine       machineconfig.Machine
 	TalosConfig   any
 	ClusterConfig *Version       `json:",omitempty"`
+	Promoted      string         `json:",omitempty"`
 	Storage       *Version       `json:",omitempty"`
 	Patches       []Version      `json:",omitempty"`
 	Objects       []objectFacts  `json:",omitempty"`
@@ -92,8 +94,9 @@ func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version,
 // facts collects the versions of all cached inputs. Selection errors become part of the result, and do not fail it.
 func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	state := facts{
-		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, apiendpoint.InUse(seen.Cluster), seen.Cluster.Spec.ClusterNetwork, apiendpoint.Of(seen.Cluster).Overlap()},
-		Machine: seen.Machine,
+		Cluster:  clusterFacts{seen.Cluster.UID, seen.Cluster.Name, apiendpoint.InUse(seen.Cluster), seen.Cluster.Spec.ClusterNetwork, apiendpoint.Of(seen.Cluster).Overlap()},
+		Machine:  seen.Machine,
+		Promoted: seen.Cluster.Annotations[controlplanev1.PromotedAnnotation],
 	}
 
 	if seen.fault != nil {

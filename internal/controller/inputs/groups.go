@@ -36,7 +36,7 @@ type Group struct {
 // Groups groups the namespace's machines that have a TalosConfig and a Cluster, sorted by first machine name. It also
 // returns the namespace's TalosConfigPatches from the same cache read.
 func (r *Reader) Groups(ctx context.Context, namespace string) ([]Group, []*machineconfig.Patch, error) {
-	settings, err := r.settings(ctx, namespace)
+	settings, err := r.Settings(ctx, namespace)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -23,6 +24,7 @@ type Reader struct {
 	live            client.Reader
 	metadata        client.Reader
 	patches         *patchCache
+	copies          *lru.Cache[client.ObjectKey, parsedCopies]
 	stalenessChecks *stalenessChecks
 
 	// controlPlanes selects the control-plane Machines.
@@ -34,7 +36,7 @@ type Reader struct {
 func NewReader(cache, live, metadata client.Reader) *Reader {
 	return &Reader{
 		cache: cache, live: live, metadata: metadata, patches: newPatchCache(), stalenessChecks: newStalenessChecks(),
-		controlPlanes: client.HasLabels{clusterv1.MachineControlPlaneLabel},
+		copies: lru.New[client.ObjectKey, parsedCopies](maxCachedCopies), controlPlanes: client.HasLabels{clusterv1.MachineControlPlaneLabel},
 	}
 }
 
@@ -72,14 +74,17 @@ type Observed struct {
 
 // Observe reads a machine's inputs from the caches. It returns cache errors; Observed.Err reports configuration errors.
 func (r *Reader) Observe(ctx context.Context, subject Subject) (Observed, error) {
-	all, err := r.settings(ctx, subject.TalosConfig.Namespace)
+	all, err := r.Settings(ctx, subject.TalosConfig.Namespace)
 	if err != nil {
 		return Observed{Subject: subject}, err
 	}
 
 	controlPlanes, err := r.members(ctx, subject.Cluster, r.controlPlanes)
+	if err != nil {
+		return Observed{Subject: subject}, err
+	}
 
-	return all.Observe(subject, peersOf(controlPlanes)), err
+	return r.observePromoted(ctx, all, subject, peersOf(controlPlanes))
 }
 
 // Settings holds the potential config inputs in a namespace.
@@ -89,7 +94,8 @@ type Settings struct {
 	Patches        []*machineconfig.Patch
 }
 
-func (r *Reader) settings(ctx context.Context, namespace string) (Settings, error) {
+// Settings reads those of a namespace from the cache.
+func (r *Reader) Settings(ctx context.Context, namespace string) (Settings, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.cache.List(ctx, configs, client.InNamespace(namespace)); err != nil {
 		return Settings{}, fmt.Errorf("list TalosClusterConfigs: %w", err)

@@ -16,11 +16,16 @@ import (
 // Revision identifies the cached state of all TalosClusterConfigs, TalosStorages and TalosConfigPatches of a namespace,
 // and of the Secrets and ConfigMaps that they refer to. It also returns the keys of those Secrets and ConfigMaps.
 func (r *Reader) Revision(ctx context.Context, namespace string) (string, []machineconfig.ObjectKey, error) {
-	all, err := r.settings(ctx, namespace)
+	all, err := r.Settings(ctx, namespace)
 	if err != nil {
 		return "", nil, err
 	}
 
+	return r.RevisionOf(ctx, namespace, all)
+}
+
+// RevisionOf is Revision for some settings of a namespace.
+func (r *Reader) RevisionOf(ctx context.Context, namespace string, all Settings) (string, []machineconfig.ObjectKey, error) {
 	var (
 		versions   []string
 		referenced []machineconfig.ObjectKey

@@ -60,6 +60,9 @@ const (
 	// DropEndpoint ends the move of the control-plane endpoint, after which the old one no longer works.
 	DropEndpoint Kind = "drop-endpoint"
 
+	// SkipStage starts the changes that wait for an earlier stage.
+	SkipStage Kind = "skip-stage"
+
 	// CancelRestore ends an unfinished etcd restore at the step that it has reached.
 	CancelRestore Kind = "cancel-restore"
 )

@@ -27,8 +27,11 @@ type Difference struct {
 	InPlace bool
 }
 
-// rolloutAfter is the Field of a forced replacement.
-const rolloutAfter = "rollout.after"
+// The Field of a forced replacement, and that of a new infrastructure template.
+const (
+	rolloutAfter      = "rollout.after"
+	infrastructureRef = "machineTemplate.spec.infrastructureRef"
+)
 
 // Stored holds a Machine's objects. A missing or unreadable object is never a reason to replace the Machine.
 type Stored struct {

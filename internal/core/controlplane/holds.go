@@ -3,6 +3,8 @@
 package controlplane
 
 import (
+	"slices"
+
 	"github.com/siderolabs/gen/xslices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -45,10 +47,22 @@ func (p *planner) upgradeHeld() bool {
 	return plane.RemovedAPIs != "" || (!onDelete && (plane.ClosedWindow != "" || awaitsSnapshot))
 }
 
-// awaitsWindow reports whether a closed maintenance window delays replacements. It does not once a surge Machine
-// exists.
+// awaitsWindow reports whether a closed maintenance window or an earlier stage delays replacements. Neither does once a
+// surge Machine exists.
 func (p *planner) awaitsWindow() bool {
-	return len(p.live) <= p.replicas() && p.admit(&admission.Cluster{}, admission.Request{Window: p.window()}) != nil
+	return len(p.live) <= p.replicas() && p.admit(&admission.Cluster{}, admission.Request{Window: p.replacementWindow()}) != nil
+}
+
+func (p *planner) replacementWindow() admission.Blocker {
+	hasOldTemplate := func(m *Machine) bool {
+		return slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Field == infrastructureRef })
+	}
+
+	if p.ControlPlane.HeldImages.Blocks() && slices.ContainsFunc(p.live, hasOldTemplate) {
+		return p.ControlPlane.HeldImages
+	}
+
+	return p.window()
 }
 
 func reportClosedWindow(p *planner) *Decision {
@@ -57,7 +71,9 @@ func reportClosedWindow(p *planner) *Decision {
 		return nil
 	}
 
-	return wait(controlplanev1.OutsideWindowReason, "Waiting to replace %s: %s", describeOutdated(outdated), p.ControlPlane.ClosedWindow)
+	hold := p.replacementWindow()
+
+	return wait(hold.Reason, "Waiting to replace %s: %s", describeOutdated(outdated), hold.Message)
 }
 
 // versionWhileHeld returns the newest Kubernetes version of the Machines while an upgrade is held, and otherwise "". A

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/admission"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
@@ -104,6 +105,9 @@ type ControlPlane struct {
 
 	// ClosedWindow says when the next maintenance window opens. It is empty if one is open, or the cluster has none.
 	ClosedWindow string
+
+	// HeldImages blocks the rollout of a new infrastructure template while a Talos release waits for an earlier stage.
+	HeldImages admission.Blocker
 
 	// RemovedAPIs is why clients are not ready for the Kubernetes version of the spec, or empty.
 	RemovedAPIs string

@@ -58,7 +58,7 @@ func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, s
 	}
 
 	return &Difference{
-		"machineTemplate.spec.infrastructureRef",
+		infrastructureRef,
 		fmt.Sprintf("Created from %s %s, %s %s required", groupKind, name, want.GroupKind(), want.Name), false,
 	}
 }

@@ -5,6 +5,9 @@ package machineconfig
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -42,6 +45,7 @@ type Patch struct {
 	nodeName  string         // that the documents without references or placeholders set
 	hostnames []values.Field // the fields with placeholders that set a hostname
 	size      func() int     // of the documents as JSON
+	digest    func() string
 	err       error
 }
 
@@ -52,6 +56,7 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 
 	patch.selects = targeting.Machines(object.Spec.MachineTargeting)
 	patch.size = sync.OnceValue(func() int { return encodedSize(object) })
+	patch.digest = sync.OnceValue(func() string { return contentDigest(object.Spec) })
 	patch.emptied = map[int][]string{}
 	patch.fields = map[int][]values.Field{}
 
@@ -85,6 +90,17 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch.err = errors.Join(slices.Concat(errs, patch.checkDeletions(), patch.checkDeletionValues())...)
 
 	return patch
+}
+
+// Digest identifies what the patch does, whichever clusters it targets.
+func (p *Patch) Digest() string { return p.digest() }
+
+func contentDigest(spec bootstrapv1.TalosConfigPatchSpec) string {
+	spec.ClusterTargeting = bootstrapv1.ClusterTargeting{}
+	encoded, _ := json.Marshal(spec) // It was decoded from JSON.
+	sum := sha256.Sum256(encoded)
+
+	return hex.EncodeToString(sum[:8])
 }
 
 // rulesIn returns the rules that an annotation lists, and warns of any other entry.

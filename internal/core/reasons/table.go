@@ -125,6 +125,8 @@ var table = map[string]Row{
 	controlplanev1.PlanOnlyReason:               {Class: NeedsUser, Expected: true},
 	controlplanev1.MachineLockedReason:          {Class: NeedsUser, Expected: true, AdvisesEdit: true},
 	controlplanev1.OutsideWindowReason:          {Class: Wait, Expected: true, Scheduled: true, HoldsPlanned: true},
+	controlplanev1.WaitingForStageReason:        {Class: Wait, Expected: true, Scheduled: true, HoldsPlanned: true},
+	controlplanev1.StageInvalidReason:           {Class: NeedsUser, HoldsPlanned: true, AdvisesEdit: true},
 	controlplanev1.GateClosedReason:             {Class: Wait, HoldsPlanned: true},
 	controlplanev1.UpgradeUnsupportedReason:     {Class: NeedsUser},
 	controlplanev1.KnownDefectReason:            {Class: NeedsUser},

@@ -22,7 +22,7 @@ var requests = []string{
 	controlplanev1.InsistAnnotation, controlplanev1.LockLabel, controlplanev1.OverwriteDisksAnnotation, controlplanev1.RebootAnnotation,
 	controlplanev1.RotateKubernetesCAAnnotation, controlplanev1.RotateTalosCAAnnotation,
 	controlplanev1.TakeOverAnnotation, controlplanev1.AcceptDisksAnnotation, controlplanev1.EraseVolumesAnnotation,
-	controlplanev1.EraseFormerMembersAnnotation, bootstrapv1.AcceptAnnotation,
+	controlplanev1.EraseFormerMembersAnnotation, bootstrapv1.AcceptAnnotation, controlplanev1.FollowersAnnotation,
 }
 
 // IsRecord reports whether an annotation, a label or a finalizer holds Ichor's state.

@@ -35,6 +35,9 @@ type Input struct {
 	Deployments  []clusterv1.MachineDeployment
 	HealthChecks []clusterv1.MachineHealthCheck
 
+	// HeldImages blocks the rollout of a new infrastructure template while a Talos release waits for an earlier stage.
+	HeldImages admission.Blocker
+
 	Now time.Time
 
 	// Storage returns the verdict on deleting a Machine while other nodes leave.

@@ -40,6 +40,9 @@ func (p *planner) requestFor(set *clusterv1.MachineSet, m *clusterv1.Machine) ad
 	}
 
 	request := admission.Request{Window: schedule.CheckWindows(nodeops.SettingsFor(p.ControlPlane, m).Windows, p.Now)}
+	if successor.Spec.Template.Spec.InfrastructureRef != set.Spec.Template.Spec.InfrastructureRef {
+		request.Window = cmp.Or(p.HeldImages, request.Window)
+	}
 
 	if reverted := successor.CreationTimestamp.Before(&set.CreationTimestamp); reverted {
 		request.Purpose = admission.WayBack

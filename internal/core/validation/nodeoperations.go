@@ -23,6 +23,7 @@ const gateVariable = "object"
 
 func (r *Report) nodeOperations(path *field.Path, spec *controlplanev1.NodeOperationsSpec) {
 	r.windows(path.Child("windows"), spec.Windows)
+	r.selector(path.Child("after", "clusterSelector"), spec.After.ClusterSelector)
 	r.upgradePath(path.Child("upgradePath"), &spec.UpgradePath)
 	r.skipSelectors(path.Child("drain", "skipSelectors"), spec.Drain.SkipSelectors)
 	r.hook(path.Child("hooks", "beforeDrain"), spec.Hooks.BeforeDrain)

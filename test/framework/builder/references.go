@@ -63,3 +63,10 @@ func References(cluster, role string) These {
 func Sysctl(name, value string) machineconfigv1alpha1.Document {
 	return machineconfigv1alpha1.Document{Kind: "SysctlConfig", SysctlConfig: &machineconfigv1alpha1.SysctlConfig{Params: map[string]string{name: value}}}
 }
+
+// LegacySysctl is Sysctl for any version of Talos.
+func LegacySysctl(name, value string) machineconfigv1alpha1.Document {
+	machine := &machineconfigv1alpha1.V1alpha1MachineConfig{Sysctls: map[string]string{name: value}}
+
+	return machineconfigv1alpha1.Document{Kind: machineconfigv1alpha1.KindConfig, Config: &machineconfigv1alpha1.Config{Machine: machine}}
+}

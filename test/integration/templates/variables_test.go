@@ -33,6 +33,9 @@ func TestOperationVariablesChangeOnlyNodeOperations(t *testing.T) {
 		windows = `"windows": [{"name": "saturday", "cron": "0 4 * * 6", "durationMinutes": 240, "timeZone": "Europe/Berlin"}]`
 		bucket  = `"etcdSnapshot": {"mode": "Scheduled", "schedule": "0 */6 * * *", "retention": 3, "s3": {"endpoint": "https://s3.example.com",
 			"bucket": "etcd", "region": "eu", "prefix": "a", "credentialsSecretRef": {"name": "s3"}}}`
+		after = `"after": {"clusterSelector": {"matchLabels": {"stage": "staging"}}, "healthyMinutes": 1440, "namespaces": ["staging"]}`
+		gates = `"gates": [{"name": "db", "object": {"apiVersion": "v1", "kind": "Pod", "namespace": "db", "selector": {"matchLabels": {"a": "b"}}},
+			"expression": "object.status.phase == 'Running'", "message": "down", "deletions": "Hold"}]`
 	)
 
 	for template := range classes {
@@ -44,6 +47,7 @@ func TestOperationVariablesChangeOnlyNodeOperations(t *testing.T) {
 
 			for _, variables := range []string{
 				`{"mode": "PlanOnly"}`, `{"maxUnavailableWorkers": 2}`, `{` + windows + `}`, `{` + bucket + `}`,
+				`{` + after + `}`, `{` + gates + `}`, `{"upgradePath": {"mode": "Stepwise", "talosVersions": ["v1.13.9"]}}`,
 				`{"mode": "Automatic", "maxUnavailableWorkers": "25%", "etcdSnapshot": {"mode": "BeforeUpgrade", "directory": "/snapshots"}, ` + windows + `}`,
 			} {
 				changed := expand(t, template, variables)
@@ -60,6 +64,7 @@ func TestInvalidOperationVariablesAreRejectedWithTheCluster(t *testing.T) {
 		t.Run(template, func(t *testing.T) {
 			for _, variables := range []string{
 				`{"mode": "Paused"}`, `{"maxUnavailableWorkers": 0}`, `{"maxUnavailableWorkers": ""}`, `{"etcdSnapshot": {}}`,
+				`{"after": {"clusterSelector": {}}}`, `{"gates": [{"name": "db"}]}`,
 				`{"windows": [{"name": "saturday", "cron": "4 * * 6", "durationMinutes": 60}]}`,
 				`{"windows": [{"name": "saturday", "cron": "0 4 * * 6", "durationMinutes": 60, "timezone": "UTC"}]}`,
 			} {

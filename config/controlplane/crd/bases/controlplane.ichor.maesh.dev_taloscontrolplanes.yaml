@@ -330,6 +330,82 @@ spec:
                     minLength: 4
                     pattern: ^v1\.[0-9]{1,3}$
                     type: string
+                  after:
+                    description: |-
+                      after makes a new Talos release, a new Kubernetes version and an edit of a shared patch wait until other Clusters
+                      have run it. By default, nothing waits.
+                    properties:
+                      clusterSelector:
+                        description: clusterSelector matches the labels of those Clusters.
+                          It must match one in each of the namespaces.
+                        properties:
+                          matchExpressions:
+                            description: matchExpressions is a list of label selector
+                              requirements. The requirements are ANDed.
+                            items:
+                              description: |-
+                                A label selector requirement is a selector that contains values, a key, and an operator that
+                                relates the key and values.
+                              properties:
+                                key:
+                                  description: key is the label key that the selector
+                                    applies to.
+                                  type: string
+                                operator:
+                                  description: |-
+                                    operator represents a key's relationship to a set of values.
+                                    Valid operators are In, NotIn, Exists and DoesNotExist.
+                                  type: string
+                                values:
+                                  description: |-
+                                    values is an array of string values. If the operator is In or NotIn,
+                                    the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                                    the values array must be empty. This array is replaced during a strategic
+                                    merge patch.
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              required:
+                              - key
+                              - operator
+                              type: object
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          matchLabels:
+                            additionalProperties:
+                              type: string
+                            description: |-
+                              matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                              map is equivalent to an element of matchExpressions, whose key field is "key", the
+                              operator is "In", and the values array contains only "value". The requirements are ANDed.
+                            type: object
+                        type: object
+                        x-kubernetes-map-type: atomic
+                      healthyMinutes:
+                        description: healthyMinutes is how long all of them must have
+                          been healthy with the change.
+                        format: int32
+                        maximum: 129600
+                        minimum: 1
+                        type: integer
+                      namespaces:
+                        description: |-
+                          namespaces are where those Clusters are. Defaults to that of the control plane. A Cluster of another namespace
+                          counts only if its annotation controlplane.ichor.maesh.dev/followers lists this one.
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        maxItems: 64
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-type: set
+                    required:
+                    - clusterSelector
+                    - healthyMinutes
+                    type: object
                   allowDowntime:
                     description: |-
                       allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a
@@ -1744,12 +1820,71 @@ spec:
                     maxLength: 64
                     minLength: 1
                     type: string
+                  runs:
+                    description: runs tells later stages what the cluster has run,
+                      and for how long.
+                    items:
+                      description: Run is a version or a shared setting that a cluster
+                        has or has had.
+                      properties:
+                        ended:
+                          description: ended is when the cluster was given another
+                            value.
+                          format: date-time
+                          type: string
+                        healthySince:
+                          description: healthySince is since when all nodes have had
+                            it, and have been healthy without a break.
+                          format: date-time
+                          type: string
+                        name:
+                          description: name is Talos, Kubernetes, or the kind and
+                            the name of an object.
+                          maxLength: 320
+                          minLength: 1
+                          type: string
+                        value:
+                          description: value is the version, or a digest of the object.
+                            It is unset for an object that no longer applies.
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 1024
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
                   settingsRevision:
                     description: settingsRevision identifies the namespace's settings
                       that the nodes were assessed against.
                     maxLength: 256
                     minLength: 1
                     type: string
+                  stage:
+                    description: stage is set for a cluster with nodeOperations.after.
+                    minProperties: 1
+                    properties:
+                      number:
+                        description: number is 2 for a cluster that waits only for
+                          clusters without nodeOperations.after, and so on. It is
+                          unset in a cycle.
+                        format: int32
+                        minimum: 2
+                        type: integer
+                      until:
+                        description: until is when the last of them may start if the
+                          earlier stage stays healthy. It is unset while that is unknown.
+                        format: date-time
+                        type: string
+                      waiting:
+                        description: waiting names the changes that the earlier stage
+                          has not let through.
+                        maxLength: 8192
+                        minLength: 1
+                        type: string
+                    type: object
                   takingBack:
                     description: takingBack is true while a failed change is still
                       to be taken back on a node.

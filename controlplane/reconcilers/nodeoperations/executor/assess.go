@@ -298,11 +298,13 @@ func (a *assessor) subject(
 	return subject, seen.Generations, nil
 }
 
-// ownKubernetesVersion returns the version to render for: the Machine's, or for a worker on an upgrade path, the one
-// that the path allows now. It reads the running versions from the node, because a move drops the Machine's status.
+// ownKubernetesVersion returns the version to render for: the Machine's, or for a worker, the one that the upgrade path
+// and the stages allow now. It reads the running versions from the node, because a move drops the Machine's status.
 func (a *assessor) ownKubernetesVersion(node nodeops.Node) string {
 	specified := upgradepath.KubernetesOf(a.scope.TCP, a.machine)
-	if a.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(a.machine) {
+	limited := a.scope.Path.OldestAPIServer() != "" || a.scope.Path.AwaitsStage()
+
+	if !limited || util.IsControlPlaneMachine(a.machine) {
 		return specified
 	}
 

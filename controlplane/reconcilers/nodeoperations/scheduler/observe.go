@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/promotion"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/core/apiendpoint"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
@@ -34,6 +35,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/unblock"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 )
 
 // clusterView is what the scheduler reads from caches.
@@ -64,6 +66,14 @@ type clusterView struct {
 
 	// queue is the queue of waiting work that the last call of admit has built. It may be nil.
 	queue *schedule.Queue
+
+	// settings are those of the namespace, and promoted is the Cluster's record. The Connection has their revision.
+	settings inputs.Settings
+	promoted *stages.Promoted
+
+	// promoter is nil if there is a problem. promotion is its result.
+	promoter  *promotion.Promoter
+	promotion promotion.Outcome
 
 	// unblocked is what has been decided about the workers of an upgrade that waits.
 	unblocked unblock.Decision
@@ -109,7 +119,7 @@ func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 	// Read the executors' results before connect computes the inputs' revision, so that no result is newer than that.
 	results := s.Memory.ResultsOf(v.machineByName)
 
-	s.Connection, v.problem = s.connect(ctx, v.allMachines)
+	s.Connection, v.problem = s.connect(ctx, v)
 	if v.problem == nil {
 		s.addMachines(ctx, v, results)
 	}
@@ -329,7 +339,9 @@ func withValues(revision nodeops.Revision, machines []clusterv1.Machine) nodeops
 }
 
 // connect builds what the executors share: the secrets, the revision of all inputs, the upgrade path and Talos clients.
-func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scope.Connection, error) {
+func (s *pass) connect(ctx context.Context, v *clusterView) (*scope.Connection, error) {
+	machines := v.allMachines
+
 	state, err := s.deps.Secrets.State(ctx, s.Cluster)
 
 	switch {
@@ -348,28 +360,9 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		return nil, err
 	}
 
-	c.SettingsRevision, c.Referenced, err = s.deps.inputs.Revision(ctx, s.Key.Namespace)
-	if err != nil {
+	if err := s.revise(ctx, c, v); err != nil {
 		return nil, err
 	}
-
-	c.Revision = s.withClusterInputs(nodeops.Revision(c.SettingsRevision), state.Bundle)
-
-	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
-	if err != nil {
-		return nil, err
-	}
-
-	// The user can accept the loss of a TalosClusterConfig by removing an annotation, which changes no generation.
-	if lost := machineconfig.LostClusterConfig(s.Cluster, config); lost != nil {
-		c.Revision = c.Revision.With(lost.Error())
-	}
-
-	if s.TCP.Spec.NodeOperations.UpgradePath.Enabled() {
-		c.Path = upgradepath.Of(s.TCP, config, machines)
-	}
-
-	c.Revision = withValues(c.Path.Revise(c.Revision), machines)
 
 	if s.Connection != nil && s.Revision == c.Revision {
 		c.Bundle = s.Bundle // unchanged, so skip parsing it
@@ -400,6 +393,38 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 	}
 
 	return c, nil
+}
+
+// revise reads the inputs that the Machines share into v, and sets the Connection's revision and upgrade path.
+func (s *pass) revise(ctx context.Context, c *scope.Connection, v *clusterView) (err error) {
+	if v.promoted, err = stages.Of(s.Cluster); err != nil {
+		return err
+	}
+
+	if v.settings, err = s.deps.inputs.Settings(ctx, s.Key.Namespace); err != nil {
+		return err
+	}
+
+	if c.SettingsRevision, c.Referenced, err = s.deps.inputs.RevisionOf(ctx, s.Key.Namespace, v.settings); err != nil {
+		return err
+	}
+
+	c.Revision = s.withClusterInputs(nodeops.Revision(c.SettingsRevision), c.BundleSecret)
+
+	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
+	if err != nil {
+		return err
+	}
+
+	// The user can accept the loss of a TalosClusterConfig by removing an annotation, which changes no generation.
+	if lost := machineconfig.LostClusterConfig(s.Cluster, config); lost != nil {
+		c.Revision = c.Revision.With(lost.Error())
+	}
+
+	c.Path = upgradepath.Of(s.TCP, config, v.promoted, v.allMachines)
+	c.Revision = withValues(c.Path.Revise(c.Revision), v.allMachines)
+
+	return s.withPromoted(ctx, c, v)
 }
 
 // withClusterInputs adds the Cluster, its control plane and its secrets to a revision.

@@ -20,12 +20,14 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/promotion"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/power"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -55,6 +57,7 @@ type reporter struct {
 
 	remembered  *memory
 	leaderLease string
+	fleet       *promotion.Fleet
 }
 
 // report adds what concerns the whole cluster to the plan, and publishes it.
@@ -65,6 +68,8 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 	}
 
 	plan = plan.WithRollouts(&v.Input).WithPath(&s.Path, v.Machines, v.unblocked.Waits)
+	plan.Runs = v.promoter.Runs(&v.promotion.Given, plan.Health(&v.Input))
+	plan = plan.WithStage(v.promotion.Stage, v.promotion.Decision)
 	plan.Warnings = slices.Concat(plan.Warnings, v.unblocked.Warnings, s.unprotectedData(ctx))
 	plan.Settings = s.SettingsRevision
 
@@ -98,6 +103,11 @@ func (s reporter) publish(ctx context.Context, v *clusterView, plan schedule.Pla
 	plan = plan.ForCluster(s.Key.Namespace, s.Key.Name)
 	plan.Leader = s.leaderLease
 
+	if plan.Runs == nil { // the cluster is shut down, or its nodes cannot be assessed
+		plan.Runs = stages.Interrupt(s.TCP.Status.NodeOperations.Runs)
+		plan.Stage.Number = s.TCP.Status.NodeOperations.Stage.Number
+	}
+
 	sameReason := s.TCP.Status.NodeOperations.Reason == plan.Reason
 	if wait := s.untilPublishing(len(plan.Nodes)); wait > 0 && sameReason && !s.remembered.unpublished {
 		s.WakeScheduler(wait)
@@ -107,7 +117,14 @@ func (s reporter) publish(ctx context.Context, v *clusterView, plan schedule.Pla
 
 	setNodesGauge(s.Key, plan)
 
-	return errors.Join(s.announceRollout(ctx, &plan), s.publishNodes(ctx, v, plan.Nodes), s.publishSummary(ctx, plan.Summary))
+	nodesErr := errors.Join(s.announceRollout(ctx, &plan), s.publishNodes(ctx, v, plan.Nodes))
+
+	err := s.publishSummary(ctx, plan.Summary)
+	if err == nil {
+		s.fleet.NoteChecked(s.Key)
+	}
+
+	return errors.Join(nodesErr, err)
 }
 
 // publishNodes writes the TalosNodes and the Machines' conditions, or as many as one pass may.

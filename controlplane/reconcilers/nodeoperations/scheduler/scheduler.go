@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/promotion"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/rotator"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/snapshots"
@@ -54,6 +55,7 @@ type Dependencies struct {
 
 	inputs *inputs.Reader
 	tasks  *scope.Tasks
+	fleet  *promotion.Fleet
 }
 
 // Scheduler reconciles Clusters.
@@ -69,6 +71,7 @@ type Scheduler struct {
 func New(manager *scope.Manager, deps Dependencies, inputs *inputs.Reader, tasks *scope.Tasks) *Scheduler {
 	deps.inputs = inputs
 	deps.tasks = tasks
+	deps.fleet = &promotion.Fleet{Cache: manager.Client, WatchFilter: manager.WatchFilter}
 
 	return &Scheduler{manager: manager, deps: deps}
 }
@@ -83,6 +86,9 @@ type memory struct {
 	vitals              timedVitals
 	storageWarnings     storageWarnings
 	rollout             *announce.Rollout
+
+	// copied belongs to the Promoter.
+	copied string
 
 	// unpublished is true if the last pass has left TalosNodes to write, which nothing else delays.
 	unpublished bool
@@ -101,7 +107,7 @@ type pass struct {
 }
 
 func newPass(s *scope.Scope, deps Dependencies, own *memory) *pass {
-	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease}, snapshots.New(s, deps.tasks, deps.SnapshotRoot)}
+	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease, deps.fleet}, snapshots.New(s, deps.tasks, deps.SnapshotRoot)}
 }
 
 // Reconcile decides which Machines of a Cluster start their work now, and publishes the plan.
@@ -116,6 +122,8 @@ func (r *Scheduler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resul
 
 		return ctrl.Result{}, nil
 	case s.Paused():
+		r.deps.fleet.Forget(s.Key) // its nodes must be checked again before a later stage relies on them
+
 		return ctrl.Result{}, nodeWriter{s}.reportUnrefreshed(ctx)
 	}
 
@@ -140,6 +148,7 @@ func (r *Scheduler) forget(cluster client.ObjectKey) {
 	r.manager.Memories.Forget(cluster)
 	r.memories.Delete(cluster)
 	r.deps.Pool.Forget(cluster)
+	r.deps.fleet.Forget(cluster)
 	deleteSeries(cluster, nodesGauge)
 	deleteSeries(cluster, endpointGauge)
 	deleteSeries(cluster, rolloutGauge)
@@ -174,6 +183,10 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 
 	if next, err := s.shutDown(ctx, v); err != nil || !next.IsZero() {
 		return next, err
+	}
+
+	if changed, err := s.promote(ctx, v); err != nil || changed { // the edit of the Cluster triggers the next pass
+		return poll, err
 	}
 
 	return s.grantAndPublish(ctx, v)
@@ -228,7 +241,7 @@ func (s *pass) grantAndPublish(ctx context.Context, v *clusterView) (_ ctrl.Resu
 		s.keepPass(v)
 
 		plan := schedule.NewPlan(admissions).WithHealth(&v.Input)
-		v.unblocked, err = s.unblockWorkers(ctx, plan.Nodes)
+		v.unblocked, err = s.unblockWorkers(ctx, v.promoted, plan.Nodes)
 
 		return poll, cmp.Or(s.rotateAndReport(ctx, v, plan), err)
 	}

@@ -3,6 +3,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,12 +15,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/unblock"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 )
 
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedeployments;machinesets,verbs=list;watch;patch
 
 // unblockWorkers lets Cluster API scale and replace workers while a Kubernetes upgrade waits.
-func (s *pass) unblockWorkers(ctx context.Context, rows []schedule.Row) (unblock.Decision, error) {
+func (s *pass) unblockWorkers(ctx context.Context, promoted *stages.Promoted, rows []schedule.Row) (unblock.Decision, error) {
 	deployments := &clusterv1.MachineDeploymentList{}
 	sets := &clusterv1.MachineSetList{}
 
@@ -30,8 +32,12 @@ func (s *pass) unblockWorkers(ctx context.Context, rows []schedule.Row) (unblock
 		}
 	}
 
+	limit := promoted.KubernetesLimit(cmp.Or(s.Cluster.Spec.Topology.Version, s.TCP.Spec.Version))
+	awaitsStage := limit != "" && limit == s.TCP.Status.Version
+
 	decision := unblock.Decide(&unblock.Input{
 		Cluster: s.Cluster, ControlPlane: s.TCP, Deployments: deployments.Items, Sets: sets.Items, Nodes: rows, Now: s.Clock.Now(),
+		AwaitsStage: awaitsStage,
 	})
 
 	var errs []error

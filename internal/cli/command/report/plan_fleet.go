@@ -4,6 +4,9 @@ package report
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
+	"time"
 
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -31,5 +34,21 @@ func fleetText(fleet *analysis.Fleet, width int, forTarget func(string) string) 
 		}
 	}
 
+	addStages(table, fleet.Clusters, time.Now())
+
 	return prose.JoinNonEmpty("\n", fitted(table, width, "KUBERNETES", "TALOS"), wrapped(messages.lines(), width, forTarget)) + "\n"
+}
+
+// addStages adds the columns with each Cluster's stage and the rest of its wait, if any Cluster has an earlier stage.
+func addStages(table [][]string, rows []analysis.FleetRow, now time.Time) {
+	if !slices.ContainsFunc(rows, func(row analysis.FleetRow) bool { return row.Stage.Number > 0 }) {
+		return
+	}
+
+	table[0] = append(table[0], "STAGE", "LEFT")
+
+	for i := range rows {
+		stage := rows[i].Stage
+		table[i+1] = append(table[i+1], strconv.Itoa(int(max(stage.Number, 1))), stage.Left(now))
+	}
 }

@@ -28,7 +28,7 @@ func planText(p *analysis.ClusterPlan, width int, forTarget func(string) string)
 
 	lines := []string{fmt.Sprintf("Cluster %s/%s: %d of %d nodes %s up to date", p.Namespace, p.Cluster, p.UpToDate, p.Total, verb), p.Headline()}
 
-	remarks := []string{p.Watch(time.Now()), p.Remark()}
+	remarks := []string{p.Stage.Describe(time.Now()), p.Watch(time.Now()), p.Remark()}
 	lines = append(lines, slices.DeleteFunc(remarks, func(line string) bool { return line == "" })...)
 
 	if path := p.Path.String(); path != "" {

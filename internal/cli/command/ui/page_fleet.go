@@ -50,8 +50,8 @@ type clusterSummary struct {
 	Headline, Remark string
 	RemarkTone       tone
 
-	// Watch describes a running watch.
-	Watch string
+	// Watch describes a running watch, and Stage the place of a cluster that has an earlier stage.
+	Watch, Stage string
 
 	// Moving are the nodes with an operation, and Next is the first that waits for one.
 	Moving []nodeRow
@@ -143,6 +143,7 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 		Name: cluster.Name, Namespace: cluster.Namespace, URL: clusterURL(cluster), Plan: plan.Plan, Notices: plan.notices,
 		Talos: talosChange(r, plan), Kubernetes: kubernetesChange(r, plan), Status: clusterStatus(plan, state).unknownIf(plan.outdated),
 		Headline: plan.Headline(), Remark: plan.Remark(), RemarkTone: toneInfo, Watch: plan.Watch(time.Now()), Outdated: plan.outdated,
+		Stage: plan.Stage.Describe(time.Now()),
 	}
 
 	// The messages differ if something other than the nodes decides the state.

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 )
 
@@ -39,6 +40,9 @@ type FleetRow struct {
 	// TalosVersion is the oldest of all nodes, and KubernetesVersion the oldest of the control plane.
 	TalosVersion      string `json:"talosVersion,omitempty"`
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
+
+	// Stage is set for a Cluster with nodeOperations.after.
+	Stage schedule.Stage `json:"stage,omitzero"`
 
 	Warnings []string `json:"warnings,omitempty"`
 
@@ -108,7 +112,10 @@ func ReadFleet(ctx context.Context, c client.Reader, namespace string, now time.
 	fleet.markStale(ctx, c, now)
 
 	slices.SortFunc(fleet.Clusters, func(a, b FleetRow) int {
-		return cmp.Or(cmp.Compare(urgencyRank(a.State), urgencyRank(b.State)), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Cluster, b.Cluster))
+		return cmp.Or(
+			cmp.Compare(urgencyRank(a.State), urgencyRank(b.State)), cmp.Compare(a.Stage.Number, b.Stage.Number),
+			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Cluster, b.Cluster),
+		)
 	})
 
 	return fleet, nil
@@ -131,6 +138,7 @@ func readRow(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, t
 
 	row.UpToDate = plan.UpToDate
 	row.Total = plan.Total
+	row.Stage = plan.Stage
 	row.Warnings = plan.Warnings
 	row.leader = plan.Leader
 	row.TalosVersion = plan.TalosVersion

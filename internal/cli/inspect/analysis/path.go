@@ -38,7 +38,8 @@ func PathsOfMachines(set *manifest.Set) Paths {
 
 		machines := slices.DeleteFunc(manifest.In(set.Machines, cluster.Namespace), func(m clusterv1.Machine) bool { return m.Spec.ClusterName != cluster.Name })
 
-		paths[cluster] = new(upgradepath.Of(tcp, set.ClusterConfigOf(cluster), machines))
+		// A preview shows the whole path, whatever has been promoted.
+		paths[cluster] = new(upgradepath.Of(tcp, set.ClusterConfigOf(cluster), nil, machines))
 	}
 
 	return paths

@@ -109,7 +109,7 @@ func replacesMachines(plan *schedule.Plan) bool {
 
 func (r Rollout) isDone(plan *schedule.Plan) bool {
 	onlyOutdatedMachines := plan.Reason == controlplanev1.AwaitingRolloutReason && !r.replaces
-	upToDate := plan.Reason == controlplanev1.PlanUpToDateReason || onlyOutdatedMachines
+	upToDate := plan.Reason == controlplanev1.PlanUpToDateReason || onlyOutdatedMachines || plan.Stage.Idle
 
 	return upToDate && len(plan.Path.Hops) == 0 && !plan.TakingBack
 }

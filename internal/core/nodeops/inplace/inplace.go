@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 )
 
 // Update is a new Kubernetes version or TalosConfig for workers that Cluster API either all updates or all replaces.
@@ -67,9 +68,11 @@ func OnlyReported(tcp *controlplanev1.TalosControlPlane, labels map[string]strin
 	return !hasStrategyReplace(tcp, labels) && !nodeops.AppliesConfigs(tcp, machineWith(labels))
 }
 
-// AwaitsWindow reports whether all of a worker's maintenance windows are closed.
-func AwaitsWindow(tcp *controlplanev1.TalosControlPlane, labels map[string]string, now time.Time) bool {
-	return schedule.CheckWindows(nodeops.SettingsFor(tcp, machineWith(labels)).Windows, now).Blocks()
+// Held reports whether all of a worker's maintenance windows are closed, or its version waits for an earlier stage.
+func Held(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine, now time.Time) bool {
+	promoted, _ := stages.Of(cluster) // The scheduler reports the error.
+
+	return promoted.KubernetesLimit(machine.Spec.Version) != "" || schedule.CheckWindows(nodeops.SettingsFor(tcp, machine).Windows, now).Blocks()
 }
 
 func hasStrategyReplace(tcp *controlplanev1.TalosControlPlane, labels map[string]string) bool {

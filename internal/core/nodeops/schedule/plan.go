@@ -62,6 +62,12 @@ type Summary struct {
 	// Warnings name known problems ahead, and what operations could not verify.
 	Warnings []string `json:"warnings,omitempty"`
 
+	// Stage is set for a cluster with nodeOperations.after.
+	Stage Stage `json:"stage,omitzero"`
+
+	// Runs tell later stages what the cluster has run. They are not part of the output.
+	Runs []controlplanev1.Run `json:"-"`
+
 	// Settings is the revision of the namespace's settings that the nodes were assessed against. It is not part of the output.
 	Settings string `json:"-"`
 

@@ -46,6 +46,8 @@ func (s Summary) Status() controlplanev1.NodeOperationsStatus {
 		InsistID:         s.InsistID,
 		EndpointDown:     clipText(s.EndpointDown),
 		Warnings:         xslices.Map(clipList(s.Warnings), clipText),
+		Stage:            controlplanev1.StageStatus{Number: s.Stage.Number, Waiting: clipText(s.Stage.Waiting), Until: storedTime(s.Stage.Until)},
+		Runs:             s.Runs,
 		SettingsRevision: s.Settings,
 		LeaderLease:      s.Leader,
 	}
@@ -77,6 +79,8 @@ func SummaryOf(tcp *controlplanev1.TalosControlPlane) Summary {
 		InsistID:     status.InsistID,
 		EndpointDown: status.EndpointDown,
 		Warnings:     status.Warnings,
+		Stage:        Stage{Number: status.Stage.Number, Waiting: status.Stage.Waiting, Until: status.Stage.Until.UTC()},
+		Runs:         status.Runs,
 		Settings:     status.SettingsRevision,
 		Leader:       status.LeaderLease,
 	}

@@ -35,6 +35,9 @@ type Input struct {
 	// Nodes are the rows of the plan.
 	Nodes []schedule.Row
 
+	// AwaitsStage is true if the control plane runs the promoted Kubernetes version, and a newer one waits.
+	AwaitsStage bool
+
 	Now time.Time
 }
 
@@ -122,7 +125,7 @@ func (in *Input) waits() bool {
 	rolledOut := meta.FindStatusCondition(in.ControlPlane.Status.Conditions, controlplanev1.RolledOutCondition)
 	stopped := rolledOut != nil && rolledOut.Reason == controlplanev1.RolloutStoppedReason
 
-	return in.running() != "" && (closed || rolloutWaits || nodeWaits || stopped)
+	return in.running() != "" && (closed || in.AwaitsStage || rolloutWaits || nodeWaits || stopped)
 }
 
 // running returns the oldest Kubernetes version of the control plane, or "".

@@ -13,19 +13,40 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Of derives a Cluster's upgrade path from its Machines, so that the controllers and the CLI agree. config may be nil.
-func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machines []clusterv1.Machine) Path {
-	if !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
-		return Path{}
+// Of derives a Cluster's upgrade path from its Machines, so that the controllers and the CLI agree. It ends at the versions
+// that have been promoted. config and promoted may be nil.
+func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, promoted *stages.Promoted, machines []clusterv1.Machine) Path {
+	limit, _ := version.ParseKubernetes(promoted.KubernetesLimit(tcp.Spec.Version))
+
+	var p Path
+	if tcp.Spec.NodeOperations.UpgradePath.Enabled() {
+		p = ofMachines(tcp, promoted.ClusterConfig(config), limit, machines)
 	}
 
+	p.limit = limit
+	if p.controlPlane.IsZero() {
+		p.controlPlane = limit
+	}
+
+	return p
+}
+
+// ofMachines returns the path of a control plane that has opted in. No node wants a newer Kubernetes than limit, unless that is zero.
+func ofMachines(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, limit version.Kubernetes, machines []clusterv1.Machine) Path {
+	spec := tcp.Spec
+	spec.Version = cmp.Or(limit.String(), spec.Version)
 	nodes := make([]Node, 0, len(machines))
 
 	for i := range machines {
 		n := pathNodeOf(tcp, config, &machines[i])
+		if !limit.IsZero() && n.Wants.Kubernetes.Compare(limit) > 0 {
+			n.Wants.Kubernetes = limit
+		}
+
 		if n.ControlPlane || machines[i].DeletionTimestamp.IsZero() { // a deleted Machine's API server may still serve
 			nodes = append(nodes, n)
 		}
@@ -33,7 +54,7 @@ func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterC
 
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) }) // messages must not depend on a cache's order
 
-	return New(&tcp.Spec, nodes)
+	return New(&spec, nodes)
 }
 
 // KubernetesOf returns the Kubernetes version that a Machine specifies. One without a version, such as an adopted

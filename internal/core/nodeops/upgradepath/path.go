@@ -86,6 +86,10 @@ type Path struct {
 	talos                 version.Talos
 	controlPlane, workers version.Kubernetes
 
+	// limit is the promoted Kubernetes version while spec.version waits for an earlier stage, and otherwise zero. It also
+	// applies to a cluster that has not opted in.
+	limit version.Kubernetes
+
 	// controlPlaneLags is true while controlPlane is older than spec.version.
 	controlPlaneLags bool
 
@@ -219,6 +223,11 @@ func (p *Path) ControlPlaneSpec(spec *controlplanev1.TalosControlPlaneSpec, curr
 // none that its Talos does not support.
 func (p *Path) KubeletFor(runs Versions, desired string) string {
 	wants, _ := version.ParseKubernetes(desired)
+	if p.AwaitsStage() && wants.Compare(p.limit) > 0 && wants.Compare(runs.Kubernetes) > 0 {
+		wants = slices.MaxFunc([]version.Kubernetes{p.limit, runs.Kubernetes}, version.Kubernetes.Compare)
+		desired = wants.String()
+	}
+
 	if p.workers.IsZero() || runs.Kubernetes.IsZero() || wants.Compare(runs.Kubernetes) <= 0 {
 		return desired
 	}
@@ -232,6 +241,9 @@ func (p *Path) KubeletFor(runs Versions, desired string) string {
 		return next.String()
 	}
 }
+
+// AwaitsStage reports whether spec.version waits for an earlier stage.
+func (p *Path) AwaitsStage() bool { return !p.limit.IsZero() }
 
 // OldestAPIServer returns the Kubernetes version that the whole control plane runs. It is empty without the opt-in.
 func (p *Path) OldestAPIServer() string { return p.workers.String() }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/stages"
 	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -132,7 +135,7 @@ func (t *model) path() *upgradepath.Path {
 		machines[i] = n.machine
 	}
 
-	return new(upgradepath.Of(&t.tcp, &t.config, machines))
+	return new(upgradepath.Of(&t.tcp, &t.config, nil, machines))
 }
 
 // report lets the Machine's status catch up with the node.
@@ -254,4 +257,24 @@ func (t *model) arrived() bool {
 	return !slices.ContainsFunc(t.nodes, func(n *node) bool {
 		return n.Talos.String() != t.config.Spec.Talos.Version || n.Kubernetes.String() != t.tcp.Spec.Version
 	})
+}
+
+// What waits for an earlier stage is on no path, and reaches no node, whether the cluster has opted in to paths or not.
+func TestPathEndsAtThePromotedVersions(test *testing.T) {
+	for _, mode := range []controlplanev1.UpgradePathMode{controlplanev1.StepwiseUpgradePath, ""} {
+		g := NewWithT(test)
+		t := newModel(test, 1)
+		t.tcp.Spec.NodeOperations.UpgradePath.Mode = mode
+
+		runs := t.nodes[0].Versions
+		promoted := &stages.Promoted{State: stages.State{Kubernetes: runs.Kubernetes.String(), Talos: stages.Images{Version: runs.Talos.String()}}}
+		path := upgradepath.Of(&t.tcp, &t.config, promoted, xslices.Map(t.nodes, func(n *node) clusterv1.Machine { return n.machine }))
+
+		g.Expect(path.Route).To(BeZero())
+		g.Expect(path.ControlPlaneSpec(&t.tcp.Spec, "").Version).To(Equal(promoted.Kubernetes))
+		g.Expect(path.KubeletFor(runs, t.tcp.Spec.Version)).To(Equal(promoted.Kubernetes))
+
+		withoutMachines := upgradepath.Of(&t.tcp, &t.config, promoted, nil)
+		g.Expect(withoutMachines.ControlPlaneSpec(&t.tcp.Spec, "").Version).To(Equal(promoted.Kubernetes))
+	}
 }
