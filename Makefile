@@ -48,9 +48,6 @@ PROVIDERS := $(foreach p,bootstrap controlplane infrastructure,$(if $(wildcard a
 MANAGERS := $(foreach p,$(PROVIDERS),$(if $(wildcard $(p)/main.go),$(p)))
 WEBHOOKS := $(foreach p,$(MANAGERS),$(if $(wildcard $(p)/webhooks/*.go),$(p)))
 
-# api/ is a module of its own, which ./... leaves out. Its import path builds it with the versions of this module.
-API := github.com/maesh-dev/ichor/api/...
-
 INFRASTRUCTURE := test/sim/infrastructure
 LONGHORN := test/sim/longhornsim
 
@@ -137,13 +134,15 @@ update-feature-gates: ## Refresh the table of removed and locked Kubernetes feat
 
 .PHONY: lint
 lint: $(GOLANGCI_LINT) ## Run all linters
-	$(GOLANGCI_LINT) run ./... $(API)
+	$(GOLANGCI_LINT) run ./...
+	cd api && $(abspath $(GOLANGCI_LINT)) run ./...
 	$(GOLANGCI_LINT) fmt --diff
 
 .PHONY: lint-fix
 lint-fix: $(GOLANGCI_LINT) ## Run all linters and apply their fixes
 	$(GOLANGCI_LINT) fmt
-	$(GOLANGCI_LINT) run --fix ./... $(API)
+	$(GOLANGCI_LINT) run --fix ./...
+	cd api && $(abspath $(GOLANGCI_LINT)) run --fix ./...
 
 # Phony, because the go command decides whether to rebuild.
 .PHONY: $(GOLANGCI_LINT)

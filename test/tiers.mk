@@ -9,7 +9,7 @@ LONG ?= false
 
 # The suites. Each is a set of folders, so a new test needs no entry here.
 
-UNIT = $(API) ./bootstrap/... ./cmd/... ./controlplane/... ./infrastructure/... \
+UNIT = ./bootstrap/... ./cmd/... ./controlplane/... ./infrastructure/... \
 	./internal/adapter/... ./internal/cli/... ./internal/controller/... ./internal/core/...
 GENERATORS = ./internal/codegen/... ./internal/tools/...
 STORIES = ./test/stories/...
@@ -151,7 +151,7 @@ SEQUENCES ?= 200
 test-release test-real-clock test-sequences test-lives test-real-servers test-race-operations test-tutorial: LONG = true
 
 test-real-clock: test-tools
-	$(GO_TEST) -p 1 -count=1 -timeout 0 $(call except,./... $(API),./test/stress) $(TESTFLAGS)
+	$(GO_TEST) -p 1 -count=1 -timeout 0 $(call except,./...,./test/stress) $(TESTFLAGS)
 	$(GO_TEST) -count=1 -timeout 0 ./test/stress -turmoil $(TURMOIL) -seeds $(SEEDS) $(TESTFLAGS)
 
 # A process keeps the logs and secrets of all its sequences, and searches them after each step. Batches bound that cost.
