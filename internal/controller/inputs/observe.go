@@ -68,6 +68,9 @@ type Observed struct {
 	settings      Settings
 	controlPlanes []machineconfig.Peer
 
+	// complete adds the values that only the copies of promoted patches still have. It is nil without such copies.
+	complete func(Lookup) Lookup
+
 	// fault is an error that blocks rendering regardless of live reads.
 	fault error
 }

@@ -3,70 +3,25 @@
 package inputs
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/stages"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-const (
-	// copiesKey is the only key of the ConfigMap. Its value is a Copies.
-	copiesKey = "patches.json.gz"
+// maxCachedCopies limits the Clusters whose copies stay parsed.
+const maxCachedCopies = 1024
 
-	// maxCopiesBytes bounds what a ConfigMap may unpack to, and maxCachedCopies the Clusters whose copies stay parsed.
-	maxCopiesBytes  = 32 << 20
-	maxCachedCopies = 1024
-)
-
-// Copies holds a Cluster's promoted patches by CopyKey. They apply while an edit or a deletion waits for an earlier stage.
-type Copies map[string]*bootstrapv1.TalosConfigPatch
-
-// CopyKey identifies one state of a patch.
-func CopyKey(name, digest string) string { return name + "@" + digest }
-
-// CopiesName returns the name of the ConfigMap with a Cluster's Copies.
-func CopiesName(cluster string) string { return cluster + "-promoted-patches" }
-
-// CopiesIn decodes a ConfigMap. An empty one has none.
-func CopiesIn(configMap *corev1.ConfigMap) (Copies, error) {
-	copies := Copies{}
-	if len(configMap.BinaryData[copiesKey]) == 0 {
-		return copies, nil
-	}
-
-	unpacked, err := gzip.NewReader(bytes.NewReader(configMap.BinaryData[copiesKey]))
-	if err == nil {
-		err = json.NewDecoder(io.LimitReader(unpacked, maxCopiesBytes)).Decode(&copies)
-	}
-
-	return copies, err
-}
-
-// Store encodes the copies into a ConfigMap.
-func (c Copies) Store(configMap *corev1.ConfigMap) error {
-	var packed bytes.Buffer
-
-	writer := gzip.NewWriter(&packed)
-	err := errors.Join(json.NewEncoder(writer).Encode(c), writer.Close())
-	configMap.BinaryData = map[string][]byte{copiesKey: packed.Bytes()}
-
-	return err
-}
-
-// parsedCopies are the Copies of one version of a ConfigMap. Each is parsed when it is first needed.
+// parsedCopies are the patches in one version of the Secret. Each is parsed when it is first needed.
 type parsedCopies struct {
 	version Version
 	patches map[string]func() *machineconfig.Patch
@@ -99,23 +54,21 @@ func (r *Reader) HeldCopies(
 }
 
 func (r *Reader) parsedCopies(ctx context.Context, key client.ObjectKey) (parsedCopies, error) {
-	version, err := r.Version(ctx, key.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindConfigMap, Name: key.Name})
+	version, err := r.Version(ctx, key.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: key.Name})
 	if cached, found := r.copies.Get(key); err != nil || (found && cached.version == version) {
 		return cached, err
 	}
 
-	configMap := &corev1.ConfigMap{}
-	if err := r.live.Get(ctx, key, configMap); client.IgnoreNotFound(err) != nil {
-		return parsedCopies{}, fmt.Errorf("read ConfigMap %s: %w", key.Name, err)
+	secret, err := r.copiesSecret(ctx, key)
+	if err != nil {
+		return parsedCopies{}, err
 	}
 
-	parsed := parsedCopies{Version{UID: configMap.UID, ResourceVersion: configMap.ResourceVersion}, map[string]func() *machineconfig.Patch{}}
+	parsed := parsedCopies{ContentVersion(secret), map[string]func() *machineconfig.Patch{}}
 
-	if copies, err := CopiesIn(configMap); err == nil { // A damaged one counts as lost.
-		for name, object := range copies {
-			if object != nil {
-				parsed.patches[name] = sync.OnceValue(func() *machineconfig.Patch { return machineconfig.ParsePatch(object) })
-			}
+	for name, object := range CopiesIn(secret).Patches {
+		if object != nil {
+			parsed.patches[name] = sync.OnceValue(func() *machineconfig.Patch { return machineconfig.ParsePatch(object) })
 		}
 	}
 
@@ -124,19 +77,62 @@ func (r *Reader) parsedCopies(ctx context.Context, key client.ObjectKey) (parsed
 	return parsed, nil
 }
 
+// copiesSecret reads the Secret live. It is empty if there is none.
+func (r *Reader) copiesSecret(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
+	secret := &corev1.Secret{}
+	if err := r.live.Get(ctx, key, secret); client.IgnoreNotFound(err) != nil {
+		return nil, &secrets.ReadError{Object: "Secret " + key.Name, Err: err}
+	}
+
+	return secret, nil
+}
+
+// withKeptValues returns a Lookup that adds the keys that the held patches reference, if they have been deleted.
+func (r *Reader) withKeptValues(ctx context.Context, cluster *clusterv1.Cluster, held []*machineconfig.Patch, lookup Lookup) Lookup {
+	read := sync.OnceValues(func() (*corev1.Secret, error) {
+		return r.copiesSecret(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: CopiesName(cluster.Name)})
+	})
+
+	return func(key machineconfig.ObjectKey) (machineconfig.Object, bool, error) {
+		object, exists, err := lookup(key)
+
+		for _, source := range xslices.FlatMap(held, (*machineconfig.Patch).Sources) {
+			if _, has := object.Value(source.Key); err != nil || has || key != (machineconfig.ObjectKey{Kind: source.Kind, Name: source.Name}) {
+				continue
+			}
+
+			secret, err := read()
+			if err != nil {
+				return object, false, err
+			}
+
+			if value, kept := CopiesIn(secret).Values[ValueKey(source)]; kept {
+				object = object.With(source.Key, value)
+				exists = true
+			}
+		}
+
+		return object, exists, err
+	}
+}
+
 // observePromoted is Settings.Observe with what has been promoted in the place of the changes that wait.
 func (r *Reader) observePromoted(ctx context.Context, all Settings, subject Subject, controlPlanes []machineconfig.Peer) (Observed, error) {
 	promoted, fault := stages.Of(subject.Cluster)
 
 	held, missing, err := r.HeldCopies(ctx, subject.Cluster, promoted, all.Patches)
 	if len(missing) > 0 {
-		fault = fmt.Errorf("ConfigMap %s has lost the promoted state of TalosConfigPatch %s: revert the change of the patch, or let it pass the earlier stage",
+		fault = fmt.Errorf("the Secret %s has lost the promoted state of TalosConfigPatch %s: revert the change of the patch, or let it pass the earlier stage",
 			CopiesName(subject.Cluster.Name), prose.Names(missing))
 	}
 
 	all.Patches = promoted.Apply(all.Patches, held, subject.TalosConfig.Spec.PatchRefs)
 	seen := all.Observe(subject, controlPlanes)
 	seen.ClusterConfig = promoted.ClusterConfig(seen.ClusterConfig)
+
+	if len(held) > 0 {
+		seen.complete = func(lookup Lookup) Lookup { return r.withKeptValues(ctx, subject.Cluster, held, lookup) }
+	}
 
 	if fault != nil && seen.fault == nil {
 		source := machineconfig.Source{Layer: machineconfig.LayerSystem, Kind: machineconfig.KindCluster, Name: subject.Cluster.Name}

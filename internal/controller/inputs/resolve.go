@@ -27,6 +27,10 @@ func (o Observed) Resolve(lookup Lookup) (machineconfig.Input, error) {
 		return in, err
 	}
 
+	if o.complete != nil {
+		lookup = o.complete(lookup)
+	}
+
 	objects := map[machineconfig.ObjectKey]machineconfig.Object{}
 
 	for _, key := range machineconfig.ReferencedObjects(in) {

@@ -112,3 +112,23 @@ func TestMachinesHeldForTheirDataCountAgainstNoRepair(t *testing.T) {
 		},
 	})
 }
+
+func TestTalosReleaseThatWaitsForAStageHoldsOnlyANewTemplate(t *testing.T) {
+	t.Parallel()
+
+	talosWaits := func(s *controlplane.Snapshot) {
+		s.ControlPlane.HeldImages.Reason = controlplanev1.WaitingForStageReason
+	}
+	differsIn := func(field string) edit {
+		return onMachines(func(m *controlplane.Machine) { m.Differences = []controlplane.Difference{{Field: field}} })(cp01, cp02, cp03)
+	}
+
+	checkDecisions(t, map[string]planCase{
+		"a new template": {
+			start: healthyReplicas(3), change: with(talosWaits, differsIn("machineTemplate.spec.infrastructureRef")), want: wait(controlplanev1.WaitingForStageReason),
+		},
+		"another change": {
+			start: healthyReplicas(3), change: with(talosWaits, differsIn("rollout.after")), want: decision{controlplane.CreateMachine{}, controlplanev1.PlanRollingOutReason},
+		},
+	})
+}

@@ -42,6 +42,21 @@ func ConfigMapObject(configMap *corev1.ConfigMap) Object {
 	return Object{data: data}
 }
 
+// Value returns that of a key, and whether the object has it.
+func (o Object) Value(key string) ([]byte, bool) {
+	value, found := o.data[key]
+
+	return value, found
+}
+
+// With returns a copy that has one more key.
+func (o Object) With(key string, value []byte) Object {
+	data := map[string][]byte{key: value}
+	maps.Copy(data, o.data)
+
+	return Object{data: data, refused: o.refused}
+}
+
 // String hides the values from every format verb.
 func (Object) String() string { return "object(hidden)" }
 

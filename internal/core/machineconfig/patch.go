@@ -92,6 +92,17 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	return patch
 }
 
+// Sources returns the keys of Secrets and ConfigMaps that the patch references.
+func (p *Patch) Sources() (sources []machineconfigv1alpha1.Source) {
+	for _, i := range p.waiting {
+		for _, reference := range p.object.Spec.Documents[i].References() {
+			sources = append(sources, reference.Source)
+		}
+	}
+
+	return sources
+}
+
 // Digest identifies what the patch does, whichever clusters it targets.
 func (p *Patch) Digest() string { return p.digest() }
 

@@ -240,6 +240,7 @@ func TestRolloutWaitsForItsWindowAndErasesNoHostNeedlessly(t *testing.T) {
 	moves := func(p *pool) { p.Sets[0].Annotations[clusterv1.MachineSetMoveMachinesToMachineSetAnnotation] = "new" }
 	needsReset := func(p *pool) { p.RunsInPlace = func(*clusterv1.Machine, *clusterv1.MachineSet) bool { return false } }
 	otherHosts := func(p *pool) { p.Sets[1].Spec.Template.Spec.InfrastructureRef.Name = "other" }
+	talosWaits := func(p *pool) { p.HeldImages.Reason = controlplanev1.WaitingForStageReason }
 	restarted := func(p *pool) { p.Deployments[0].Spec.Rollout.After = ago(2) }
 	complete := func(p *pool) { p.Sets[1].Spec.Replicas = new(int32(3)) }
 	controlPlaneUpgrades := func(p *pool) {
@@ -268,6 +269,8 @@ func TestRolloutWaitsForItsWindowAndErasesNoHostNeedlessly(t *testing.T) {
 	cases{
 		"without a window":                      {edits: []edit{rollout}, want: want{"a": chosen}},
 		"outside the window":                    {edits: []edit{rollout, windowClosed}, want: want{"a": window}},
+		"a new image waits for its stage":       {edits: []edit{rollout, talosWaits, otherHosts}, want: want{"a": controlplanev1.WaitingForStageReason}},
+		"the same image does not":               {edits: []edit{rollout, talosWaits}, want: want{"a": chosen}},
 		"no replacement could be created":       {edits: []edit{rollout, controlPlaneUpgrades}, want: want{"a": controlplanev1.OperationQueuedReason}},
 		"a revert cancels the deletion":         {edits: []edit{rollout, currentAgain("3")}, want: want{"old": "3 replicas"}},
 		"but no scale-down":                     {edits: []edit{rollout, scaleTo(1), currentAgain("2")}, want: want{"old": "2 replicas", "a": chosen}},

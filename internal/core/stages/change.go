@@ -6,14 +6,21 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 )
+
+// wayBackTime is how long after a promotion its revert counts as a way back. Later, it is a change like any other.
+const wayBackTime = 7 * 24 * time.Hour
 
 // change is a difference between the promoted and the desired state.
 type change struct {
 	// needs is what the earlier stage must have run. Without any, the change does not wait.
 	needs []need
+
+	// adds is true for a new patch, and removes for a deleted one.
+	adds, removes bool
 
 	promote func(*Promoted)
 }
@@ -67,11 +74,11 @@ func (in *Input) talosChange() []change {
 
 	edit := need{Run{configPrefix + config.Name, wanted.digest()}, promoted.digest()}
 	raised := wanted.raisedFrom(promoted)
-	goesBack := len(raised) == 0 && (wanted.loweredFrom(promoted) || in.Promoted.hadBefore(edit))
+	goesBack := len(raised) == 0 && (wanted.loweredFrom(promoted) || in.Promoted.hadBefore(edit, in.Now))
 
 	c := change{promote: func(p *Promoted) {
 		p.Talos = *wanted
-		p.noteBefore(edit)
+		p.noteBefore(edit, in.Now)
 	}}
 
 	for _, talos := range raised {
@@ -89,34 +96,50 @@ func (in *Input) talosChange() []change {
 	return []change{c}
 }
 
-func (in *Input) patchChanges() (changes []change) {
-	names := sets.KeySet(in.Desired.Patches).Union(sets.KeySet(in.Promoted.Patches))
+// patchChanges returns the deletions last, because they depend on whether a new patch waits.
+func (in *Input) patchChanges() []change {
+	var changes, deletions []change
 
-	for _, name := range sets.List(names) {
-		edit := need{Run{patchPrefix + name, in.Desired.Patches[name]}, in.Promoted.Patches[name]}
-		if edit.Value == edit.from {
-			continue
+	for _, name := range sets.List(sets.KeySet(in.Desired.Patches).Union(sets.KeySet(in.Promoted.Patches))) {
+		switch edit := (need{Run{patchPrefix + name, in.Desired.Patches[name]}, in.Promoted.Patches[name]}); edit.Value {
+		case edit.from:
+		case "":
+			deletions = append(deletions, in.patchChange(name, edit))
+		default:
+			changes = append(changes, in.patchChange(name, edit))
 		}
-
-		c := change{promote: func(p *Promoted) { p.promotePatch(edit) }}
-		live := in.own().patch(name)
-		retargeted := edit.Value == "" && live != nil
-		inUse := edit.from == "" && (live.Object().Spec.ClusterSelector == nil || in.Promoted.has(live)) // see Apply
-
-		if !retargeted && !inUse && !in.Promoted.hadBefore(edit) {
-			c.needs = []need{edit}
-		}
-
-		changes = append(changes, c)
 	}
 
-	return changes
+	return append(changes, deletions...)
 }
 
-func (p *Promoted) promotePatch(edit need) {
+func (in *Input) patchChange(name string, edit need) change {
+	c := change{promote: func(p *Promoted) { p.promotePatch(edit, in.Now) }}
+	live := in.own().patch(name)
+
+	// None of these changes what the nodes run, or can be held: see Apply.
+	retargeted := edit.Value == "" && live != nil
+	inUse := edit.from == "" && (live.Object().Spec.ClusterSelector == nil || in.Promoted.has(live))
+	renamed := edit.Value == "" && in.Desired.hasContent(edit.from)
+
+	if retargeted || inUse || renamed {
+		return c
+	}
+
+	c.adds = edit.from == ""
+	c.removes = edit.Value == ""
+
+	if !in.Promoted.hadBefore(edit, in.Now) {
+		c.needs = []need{edit}
+	}
+
+	return c
+}
+
+func (p *Promoted) promotePatch(edit need, now time.Time) {
 	name := strings.TrimPrefix(edit.Name, patchPrefix)
 
-	p.noteBefore(edit)
+	p.noteBefore(edit, now)
 	delete(p.Patches, name)
 
 	if edit.Value != "" {
@@ -124,25 +147,28 @@ func (p *Promoted) promotePatch(edit need) {
 	}
 }
 
-// hadBefore reports whether an edit undoes the last promotion of its object.
-func (p *Promoted) hadBefore(edit need) bool {
-	before, known := p.Before[edit.Name]
+// hadBefore reports whether an edit undoes a recent promotion of its object.
+func (p *Promoted) hadBefore(edit need, now time.Time) bool {
+	before := p.Before[edit.Name]
 
-	return known && before == edit.Value
+	return before.Value == edit.Value && now.Before(before.Until)
 }
 
-// noteBefore records the way back from an edit. There is none from a way back, or the edit could return without waiting.
-func (p *Promoted) noteBefore(edit need) {
-	if p.hadBefore(edit) {
+// noteBefore records the way back from an edit. There is none from a revert, or the edit could return without waiting.
+// A deletion always has one, because some tools replace an object by deleting it first.
+func (p *Promoted) noteBefore(edit need, now time.Time) {
+	if p.hadBefore(edit, now) && edit.Value != "" {
 		delete(p.Before, edit.Name)
 	} else {
-		p.Before[edit.Name] = edit.from
+		p.Before[edit.Name] = WayBack{Value: edit.from, Until: now.Add(wayBackTime).UTC().Truncate(time.Second)}
 	}
+
+	maps.DeleteFunc(p.Before, func(_ string, before WayBack) bool { return !now.Before(before.Until) })
 }
 
 // copy returns a record whose maps may be changed.
 func (p *Promoted) copy() *Promoted {
-	next := &Promoted{State: p.State, Before: map[string]string{}}
+	next := &Promoted{State: p.State, Before: map[string]WayBack{}}
 	next.Patches = map[string]string{}
 
 	maps.Copy(next.Patches, p.Patches)

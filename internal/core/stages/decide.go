@@ -5,6 +5,7 @@ package stages
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -65,7 +66,11 @@ func Decide(in *Input) Decision {
 
 	for _, c := range in.changes() {
 		needs, w := in.waitFor(c)
-		if !w.Blocks() {
+
+		// A new patch may be the replacement of a deleted one, so the cluster must not be left with neither.
+		awaitsReplacement := c.removes && slices.ContainsFunc(held, func(other change) bool { return other.adds })
+
+		if !w.Blocks() && !awaitsReplacement {
 			c.promote(d.Promoted)
 
 			continue

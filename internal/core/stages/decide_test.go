@@ -215,3 +215,58 @@ func TestConsentSkipsOnlyTheChangesThatWereShown(t *testing.T) {
 	accept()
 	w.passes()
 }
+
+// A commit that replaces a patch must never leave the cluster with both, or with neither.
+func TestPatchAndItsReplacementPassTogether(t *testing.T) {
+	w := newWorld(t, "prod")
+	replace := func(old, name, value string) {
+		w.setPatch(w.prod, old, "", everyCluster)
+		w.setPatch(w.prod, name, value, everyCluster)
+	}
+
+	replace("shared", "renamed", "1")
+	w.passes()
+
+	replace("renamed", "other", "2") // by itself, this deletion would be a way back
+	w.holds("TalosConfigPatch other")
+	w.Expect(w.promoted.Patches).To(And(HaveKey("renamed"), HaveLen(1)))
+
+	w.stagingIs(stages.Settled, time.Hour)
+	w.passes()
+
+	w.setPatch(w.prod, "other", "", everyCluster)
+	w.passes()
+	w.setPatch(w.prod, "other", "2", everyCluster) // a tool has replaced the object
+	w.stagingIs(stages.Troubled, 0)
+	w.passes()
+}
+
+func TestRevertAfterAWeekIsNoWayBack(t *testing.T) {
+	w := newWorld(t, "prod")
+	w.setPatch(w.prod, "new", "2", everyCluster)
+	w.stagingIs(stages.Settled, time.Hour)
+	w.passes()
+
+	w.stagingIs(stages.Settled, 7*24*time.Hour)
+	w.setPatch(w.prod, "new", "", everyCluster)
+	w.holds("the deletion of TalosConfigPatch new")
+}
+
+func TestDeferredWorkersHoldOnlyTheKubernetesVersion(t *testing.T) {
+	w := newWorld(t, "prod")
+	w.setTalos(newTalos, w.staging, w.prod)
+	w.staging.ControlPlane.Spec.Version = "v1.36.3"
+	w.prod.ControlPlane.Spec.Version = "v1.36.3"
+	w.stagingIs(stages.SettledButForKubernetes, time.Hour)
+	w.Expect(w.decide().Waiting).To(Equal("Kubernetes v1.36.3"))
+}
+
+func TestVersionThatTheTopologyNoLongerWantsIsWithdrawn(t *testing.T) {
+	w := newWorld(t, "prod")
+	w.prod.ControlPlane.Spec.Version = "v1.36.1"
+
+	for topology, withdrawn := range map[string]bool{"": false, "v1.36.1": false, "v1.37.0": false, "v1.36.2": true, "v1.35.4": true} {
+		w.prod.Cluster.Spec.Topology.Version = topology
+		w.Expect(w.promoted.Withdraws(w.prod.Cluster, w.prod.ControlPlane)).To(Equal(withdrawn), topology)
+	}
+}

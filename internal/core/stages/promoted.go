@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -20,9 +21,15 @@ import (
 type Promoted struct {
 	State
 
-	// Before holds what the last promotion of each object has replaced, by the name of its Run. Going back to that does
-	// not wait. It is "" for an object that was new.
-	Before map[string]string `json:"before,omitempty"`
+	// Before holds what the last promotion of each object has replaced, by the name of its Run.
+	Before map[string]WayBack `json:"before,omitempty"`
+}
+
+// WayBack is a state to which an object may return without waiting, until a time.
+type WayBack struct {
+	// Value is "" for an object that was new.
+	Value string    `json:"value,omitempty"`
+	Until time.Time `json:"until"`
 }
 
 // Of reads the record of a Cluster.
@@ -66,6 +73,15 @@ func (p *Promoted) KubernetesLimit(wanted string) string {
 	}
 
 	return p.Kubernetes
+}
+
+// Withdraws reports whether the control plane's spec.version waits, but is no longer on the way to the topology's version.
+// The user has then corrected that, and Cluster API would still finish the upgrade to the former one first.
+func (p *Promoted) Withdraws(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
+	passed, _ := version.ParseKubernetes(tcp.Spec.Version)
+	wanted, err := version.ParseKubernetes(cluster.Spec.Topology.Version)
+
+	return err == nil && p.KubernetesLimit(tcp.Spec.Version) != "" && !passed.Equal(wanted) && passed.Minor() >= wanted.Minor()
 }
 
 // ClusterConfig returns a TalosClusterConfig with the promoted images. config may be nil, and is not modified.

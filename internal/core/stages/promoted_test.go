@@ -45,6 +45,11 @@ func TestStoredRecordOpens(t *testing.T) {
 	w := newWorld(t, "prod")
 	w.Expect(w.promoted.Encode()).To(Equal(stored))
 
+	w.prod.Cluster.Annotations[controlplanev1.PromotedAnnotation] = `{"own":{"a":"1"},"before":{"TalosConfigPatch b":{"value":"2","until":"2027-01-01T00:00:00Z"}}}`
+	w.Expect(stages.Of(w.prod.Cluster)).To(Equal(&stages.Promoted{
+		State: stages.State{Own: map[string]string{"a": "1"}}, Before: map[string]stages.WayBack{"TalosConfigPatch b": {Value: "2", Until: w.now}},
+	}))
+
 	w.prod.Cluster.Annotations[controlplanev1.PromotedAnnotation] = stored[1:]
 	w.Expect(stages.Of(w.prod.Cluster)).Error().To(MatchError(ContainSubstring("of Cluster prod is invalid; correct it")))
 }

@@ -34,6 +34,9 @@ const (
 	// Changing means that a node lacks something, or that a change is still being watched.
 	Changing
 
+	// SettledButForKubernetes means that Cluster API has yet to give some Machines the Kubernetes version.
+	SettledButForKubernetes
+
 	// Settled means that all nodes have been found up to date and healthy.
 	Settled
 )
@@ -98,7 +101,10 @@ func Track(stored []controlplanev1.Run, wanted sets.Set[Run], health Health, now
 	}
 
 	for i := range runs {
-		if run := &runs[i]; health == Settled && run.Ended.IsZero() && run.HealthySince.IsZero() {
+		run := &runs[i]
+		settled := health == Settled || (health == SettledButForKubernetes && run.Name != kubernetesName)
+
+		if settled && run.Ended.IsZero() && run.HealthySince.IsZero() {
 			run.HealthySince = at
 		}
 	}

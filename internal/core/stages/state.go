@@ -76,9 +76,12 @@ func Desired(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, 
 // has reports whether a patch brings nothing new: it was the cluster's own, or has the content of one that applies.
 func (s *State) has(patch *machineconfig.Patch) bool {
 	_, wasOwn := s.Own[patch.Object().Name]
-	digests := slices.Concat(slices.Collect(maps.Values(s.Own)), slices.Collect(maps.Values(s.Patches)))
 
-	return wasOwn || slices.Contains(digests, patch.Digest())
+	return wasOwn || s.hasContent(patch.Digest())
+}
+
+func (s *State) hasContent(digest string) bool {
+	return slices.Contains(slices.Concat(slices.Collect(maps.Values(s.Own)), slices.Collect(maps.Values(s.Patches))), digest)
 }
 
 // configOf returns the TalosClusterConfig of a cluster, or nil. The plan reports why there is none.

@@ -13,6 +13,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -41,6 +42,7 @@ type stagedFleet struct {
 func TestOneCommitPassesThroughThreeStages(t *testing.T) {
 	const (
 		from, between, to = "v1.34.3", kubernetesVersion, kubernetes136
+		mistaken          = "v1.34.4"
 		bad, corrected    = talos114, "v1.14.7"
 	)
 
@@ -48,7 +50,7 @@ func TestOneCommitPassesThroughThreeStages(t *testing.T) {
 
 	created := suite.New(t)
 	f := &stagedFleet{Scenario: created, first: map[int]time.Time{}, last: map[int]time.Time{}, Fleet: stagedfleet.Fleet{
-		Client: suite.Client, Namespace: created.Namespace, Size: *fleetSize, Workers: *fleetWorkers, Talos: talos112, Kubernetes: []string{from, between, to},
+		Client: suite.Client, Namespace: created.Namespace, Size: *fleetSize, Workers: *fleetWorkers, Talos: talos112, Kubernetes: []string{from, mistaken, between, to},
 		Variables: map[string]string{
 			"upgradePath": `{"mode": "Stepwise", "talosVersions": ["` + talos113 + `"]}`,
 			"windows":     `[{"name": "often", "cron": "*/3 * * * *", "durationMinutes": 2}]`,
@@ -65,6 +67,8 @@ func TestOneCommitPassesThroughThreeStages(t *testing.T) {
 	f.Expect(f.Fleet.Create(f.Ctx)).To(Succeed())
 	f.reaches(talos112, from)
 	f.watchNodes(talossim.Faults{BootFails: bad})
+
+	f.Step("a corrected Kubernetes version leaves no upgrade behind", func() { f.withdraws(mistaken, from) })
 
 	f.Step("the bad image stops at the first stage", func() {
 		f.Expect(f.SetKubernetes(f.Ctx, to)).To(Succeed())
@@ -93,6 +97,11 @@ func TestOneCommitPassesThroughThreeStages(t *testing.T) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 
+		for stage, began := range f.first {
+			// The first call comes a little after the operation's start.
+			f.Expect(began.Sub(began.Truncate(3*time.Minute))).To(BeNumerically("<", 135*time.Second), "stage %d began at %s, outside its window", stage, began)
+		}
+
 		for _, stage := range []int{2, 3} {
 			f.Expect(f.first[stage].Sub(f.last[stage-1])).To(BeNumerically(">=", time.Minute), "the wait of stage %d", stage)
 		}
@@ -108,6 +117,22 @@ func (f *stagedFleet) reaches(talos, kubernetes string) {
 			g.Expect(machine.Status.NodeInfo).To(HaveField("KubeletVersion", kubernetes), machine.Name)
 		}
 	}).WithTimeout(time.Hour).WithPolling(5 * time.Second).Should(Succeed())
+}
+
+// withdraws gives the last cluster a version, and takes that back as Cluster API allows it once an upgrade has begun.
+func (f *stagedFleet) withdraws(mistaken, running string) {
+	name := f.Fleet.Key(f.Size - 1).Name
+	cluster := &clusterv1.Cluster{}
+
+	for _, version := range []string{mistaken, running} {
+		f.Patch(cluster, name, func() {
+			metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, clusterv1.ClusterTopologyUnsafeUpdateVersionAnnotation, "true")
+			cluster.Spec.Topology.Version = version
+		})
+		f.Eventually(func() string { return scenario.Get(f.Scenario, name, &controlplanev1.TalosControlPlane{}).Spec.Version }).Should(Equal(version))
+	}
+
+	f.reaches(talos112, running)
 }
 
 // says waits until a cluster reports that it waits for the earlier stage.

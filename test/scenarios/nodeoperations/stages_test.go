@@ -36,11 +36,15 @@ func TestProductionKeepsWhatItRunsUntilStagingHasRunAChange(t *testing.T) {
 			patch.Spec.ClusterSelector = &metav1.LabelSelector{}
 		}))
 		each.has("100001")
+		each.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
+		each.createCredential()
+		each.has("first-password")
 	}
 
 	c.Step("the other namespace must agree", func() { c.follow(staging) })
 	c.Step("versions and the shared edit wait", func() { c.holdsChanges(staging) })
 	c.Step("its own patch and a new worker do not wait", c.changesItself)
+	c.Step("a deleted patch keeps the value that it references", c.outlivesItsSecret)
 	c.Step("a lost copy stops the rendering", c.losesTheCopies)
 
 	c.Step("the edit follows staging, and its revert does not wait", func() {
@@ -52,7 +56,6 @@ func TestProductionKeepsWhatItRunsUntilStagingHasRunAChange(t *testing.T) {
 
 	c.Step("one consent skips the wait", func() {
 		c.reports(controlplanev1.WaitingForStageReason, "Waiting to roll out Kubernetes "+patchRelease+", Talos v1.13.10: ")
-		c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 		c.Accept(c.plan().Message)
 		c.eventually(func(g Gomega) { g.Expect(c.runKubernetes(patchRelease, c.all()...)).To(BeTrue()) })
 		c.upgraded("v1.13.10", c.all()...)
@@ -132,7 +135,7 @@ func (c *cluster) changesItself() {
 
 func (c *cluster) losesTheCopies() {
 	c.changes()
-	c.Delete(&corev1.ConfigMap{}, inputs.CopiesName(scenario.Cluster))
+	c.Delete(&corev1.Secret{}, inputs.CopiesName(scenario.Cluster))
 	c.reports(controlplanev1.ConfigInvalidReason, "has lost the promoted state of TalosConfigPatch shared")
 
 	c.setShared("100001")
@@ -140,4 +143,24 @@ func (c *cluster) losesTheCopies() {
 	c.setShared("100002")
 	c.reports(controlplanev1.WaitingForStageReason, "the edit of TalosConfigPatch shared")
 	c.Expect(c.changes()).To(BeEmpty())
+}
+
+func (c *cluster) createCredential() {
+	const document = `{kind: RegistryAuthConfig, registryAuthConfig: {name: registry.example.com, username: puller, passwordSecretRef: {name: registry, key: password}}}`
+
+	password := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "registry"}, StringData: map[string]string{"password": "first-password"}}
+	c.Create(builder.These{password}, c.patch("credential", document).With(func(patch *bootstrapv1.TalosConfigPatch) {
+		patch.Spec.ClusterTargeting = bootstrapv1.ClusterTargeting{ClusterSelector: &metav1.LabelSelector{}}
+	}))
+}
+
+// outlivesItsSecret lets an own change show that the config still renders.
+func (c *cluster) outlivesItsSecret() {
+	c.Delete(&bootstrapv1.TalosConfigPatch{}, "credential")
+	c.Delete(&corev1.Secret{}, "registry")
+	c.Create(builder.Patch(scenario.Cluster, "later", builder.LegacySysctl("vm.dirty_ratio", "21")))
+	c.has("vm.dirty_ratio")
+	c.has("first-password")
+	c.reports(controlplanev1.WaitingForStageReason, "the deletion of TalosConfigPatch credential")
+	c.createCredential()
 }

@@ -185,7 +185,7 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 		return next, err
 	}
 
-	if changed, err := s.promote(ctx, v); err != nil || changed { // the edit of the Cluster triggers the next pass
+	if changed, err := s.promote(ctx, v); err != nil || changed { // that write triggers the next pass
 		return poll, err
 	}
 

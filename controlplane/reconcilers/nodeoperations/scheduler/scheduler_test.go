@@ -19,6 +19,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/promotion"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
@@ -259,7 +260,9 @@ func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *test
 	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) (addedToMessage string) {
 		plan := schedule.Plan{Summary: schedule.Summary{Reason: f.Result.Problem.Reason}}
 		scopetest.Must(f.Client.Create(t.Context(), f.TCP))
-		scopetest.Must(passOf(f).reporter.report(t.Context(), &clusterView{allMachines: []clusterv1.Machine{*f.Machine}}, plan))
+
+		view := &clusterView{allMachines: []clusterv1.Machine{*f.Machine}, promoter: &promotion.Promoter{Cluster: f.Cluster, ControlPlane: f.TCP}}
+		scopetest.Must(passOf(f).reporter.report(t.Context(), view, plan))
 
 		return nodeopstest.Must(disruption.ReadSummary(t.Context(), f.Client, f.Cluster)).Message
 	})

@@ -163,3 +163,11 @@ func TestWatchPrintsTheFleetOnceForEachChange(t *testing.T) {
 		g.Expect(output).To(MatchRegexp("(?s)Progress.*Done"))
 	})
 }
+
+func TestFleetShowsTheStagesAndTheTimeThatIsLeft(t *testing.T) {
+	prod := newMember("a", "prod", controlplanev1.WaitingForStageReason)
+	prod.plan.Stage = schedule.Stage{Number: 2, Waiting: "Talos v1.14.9", Until: time.Now().Add(30*time.Hour + 30*time.Minute)}
+	c := fleetOf(t, prod, newMember("b", "staging", controlplanev1.PlanUpToDateReason))
+
+	NewWithT(t).Expect(printPlan(t.Context(), c, "a", PlanOptions{AllNamespaces: true})).To(MatchRegexp(`STAGE +LEFT\na +prod .* 2 +30h\nb +staging .* 1 +-\n`))
+}

@@ -122,3 +122,15 @@ func TestClusterPageShowsTheRemainingHopsOfAnUpgradePath(t *testing.T) {
 	g.Expect(render(upgradepath.Hop{Talos: "v1.13.9"}, upgradepath.Hop{Kubernetes: "v1.36.3"})).To(ContainSubstring("Talos v1.13.9 -&gt; Kubernetes v1.36.3"))
 	g.Expect(render()).NotTo(ContainSubstring("Upgrade path"))
 }
+
+func TestFleetAndClusterPagesShowTheStage(t *testing.T) {
+	templates := template.Must(template.New("").Funcs(templateFuncs).ParseFS(templateFiles, "templates/*.html"))
+	summary := clusterSummary{Stage: "Stage 2: holding Talos v1.14.9"}
+
+	for name, view := range map[string]any{"cluster": clusterView{Summary: summary}, "fleet": fleetView{Clusters: []clusterSummary{summary}}} {
+		var body strings.Builder
+
+		NewWithT(t).Expect(templates.ExecuteTemplate(&body, name, page{View: view})).To(Succeed())
+		NewWithT(t).Expect(body.String()).To(ContainSubstring(summary.Stage), name)
+	}
+}

@@ -3,8 +3,8 @@
 package promotion
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,14 +17,16 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/stages"
 )
 
-// keepCopies makes the Cluster's ConfigMap hold the patches of the current record and of the next. It reads the
-// ConfigMap only if that, a record or one of the patches has changed.
+// keepCopies makes the Cluster's Secret hold the patches of the current record and of the next. It reads the Secret
+// only if that, a record, or one of the patches or their values has changed.
 func (p *Promoter) keepCopies(ctx context.Context, next *stages.Promoted) error {
-	wanted := inputs.Copies{} // nil for a patch that has changed since
+	wanted := map[string]*machineconfig.Patch{} // nil for a patch that has changed since
 
 	for _, record := range []*stages.Promoted{p.Promoted, next} {
 		if record != nil {
@@ -36,28 +38,30 @@ func (p *Promoter) keepCopies(ctx context.Context, next *stages.Promoted) error 
 
 	name := inputs.CopiesName(p.Cluster.Name)
 
-	stored, err := p.Inputs.Version(ctx, p.Cluster.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindConfigMap, Name: name})
-	if unused := len(wanted) == 0 && (stored == inputs.Version{} || *p.Copied == ""); err != nil || unused {
+	stored, err := p.Inputs.Version(ctx, p.Cluster.Namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
+	if unused := len(wanted) == 0 && (stored == inputs.Version{}); err != nil || unused {
 		return err
 	}
 
-	versions := map[string]inputs.Version{}
+	var current inputs.Settings
 
 	for _, patch := range p.Settings.Patches {
 		key := inputs.CopyKey(patch.Object().Name, patch.Digest())
 		if _, promoted := wanted[key]; promoted {
-			wanted[key] = p.copyOf(patch.Object())
-			versions[key] = inputs.PatchVersion(patch.Object())
+			wanted[key] = patch
+			current.Patches = append(current.Patches, patch)
 		}
 	}
 
-	state := fmt.Sprint(stored, slices.Sorted(maps.Keys(wanted)), versions)
-	if state == *p.Copied {
-		return nil
+	revision, _, err := p.Inputs.RevisionOf(ctx, p.Cluster.Namespace, current)
+
+	state := fmt.Sprint(stored, slices.Sorted(maps.Keys(wanted)), revision)
+	if err != nil || state == *p.Copied {
+		return err
 	}
 
 	if err := p.writeCopies(ctx, name, wanted); err != nil {
-		return fmt.Errorf("keep the promoted patches in ConfigMap %s: %w", name, err)
+		return fmt.Errorf("keep the promoted patches in Secret %s: %w", name, secrets.RedactAPIError(err))
 	}
 
 	*p.Copied = state
@@ -85,33 +89,60 @@ func (p *Promoter) copyOf(patch *bootstrapv1.TalosConfigPatch) *bootstrapv1.Talo
 	return kept
 }
 
-// writeCopies stores wanted. For a nil entry, it keeps the stored copy.
-func (p *Promoter) writeCopies(ctx context.Context, name string, wanted inputs.Copies) error {
-	configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: p.Cluster.Namespace, Name: name}}
-	if err := p.Live.Get(ctx, client.ObjectKeyFromObject(configMap), configMap); client.IgnoreNotFound(err) != nil {
-		return err
-	}
-
-	before := configMap.DeepCopy()
-	stored, _ := inputs.CopiesIn(configMap) // A damaged one is replaced, and the render reports what is lost.
+// updated returns the copies of the wanted patches and their values. What no longer exists is taken from stored.
+func (p *Promoter) updated(ctx context.Context, stored inputs.Copies, wanted map[string]*machineconfig.Patch) (inputs.Copies, error) {
+	copies := inputs.Copies{Patches: map[string]*bootstrapv1.TalosConfigPatch{}, Values: map[string][]byte{}}
+	lookup := p.Inputs.Live(ctx, p.Cluster.Namespace)
 
 	for key, patch := range wanted {
-		if wanted[key] = cmp.Or(patch, stored[key]); wanted[key] == nil {
-			delete(wanted, key)
+		switch {
+		case patch != nil:
+			copies.Patches[key] = p.copyOf(patch.Object())
+		case stored.Patches[key] != nil:
+			copies.Patches[key] = stored.Patches[key]
+			patch = machineconfig.ParsePatch(stored.Patches[key])
+		default:
+			continue
+		}
+
+		for _, source := range patch.Sources() {
+			object, _, err := lookup(machineconfig.ObjectKey{Kind: source.Kind, Name: source.Name})
+			if err != nil {
+				return copies, err
+			}
+
+			if value, exists := object.Value(source.Key); exists {
+				copies.Values[inputs.ValueKey(source)] = value
+			} else if value, kept := stored.Values[inputs.ValueKey(source)]; kept {
+				copies.Values[inputs.ValueKey(source)] = value
+			}
 		}
 	}
 
+	return copies, nil
+}
+
+func (p *Promoter) writeCopies(ctx context.Context, name string, wanted map[string]*machineconfig.Patch) error {
+	// With this type, no patch can reference the Secret.
+	before := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: p.Cluster.Namespace, Name: name}, Type: clusterv1.ClusterSecretType}
+	if err := p.Live.Get(ctx, client.ObjectKeyFromObject(before), before); client.IgnoreNotFound(err) != nil {
+		return err
+	}
+
+	copies, err := p.updated(ctx, inputs.CopiesIn(before), wanted)
+	secret := before.DeepCopy()
+
 	// The owner makes clusterctl move take it along.
-	configMap.OwnerReferences = []metav1.OwnerReference{{
+	secret.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: p.Cluster.Name, UID: p.Cluster.UID,
 	}}
 
-	switch err := wanted.Store(configMap); {
-	case err != nil, equality.Semantic.DeepEqual(before, configMap):
+	switch err := errors.Join(err, copies.Store(secret)); {
+	case err != nil, equality.Semantic.DeepEqual(before, secret):
 		return err
-	case configMap.ResourceVersion == "":
-		return p.Client.Create(ctx, configMap)
+	case secret.ResourceVersion == "":
+		return p.Client.Create(ctx, secret)
 	default:
-		return p.Client.Update(ctx, configMap)
+		return p.Client.Patch(ctx, secret, objects.IfUnchanged(before))
 	}
 }

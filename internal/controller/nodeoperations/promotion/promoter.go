@@ -46,7 +46,7 @@ type Promoter struct {
 	// NeverServed is true for a new cluster, which has nothing else to run than what is desired.
 	NeverServed bool
 
-	// Copied identifies what the ConfigMap with the copies was last compared with. It outlives the reconcile.
+	// Copied identifies what the Secret with the copies was last compared with. It outlives the reconcile.
 	Copied *string
 
 	// FleetAge is how old a reading of the Fleet may be if nothing is promoted because of it.
@@ -59,7 +59,7 @@ type Outcome struct {
 	Stage stages.Stage
 	stages.Decision
 
-	// Changed is true if the record has been written, which makes all assessments stale.
+	// Changed is true if the record or the control plane has been written, which makes all assessments stale.
 	Changed bool
 
 	// Given is what the nodes have been assessed against.
@@ -68,11 +68,22 @@ type Outcome struct {
 
 // Promote updates the Cluster's record. After an error, the Outcome still tells what the nodes have been given.
 func (p *Promoter) Promote(ctx context.Context) (Outcome, error) {
-	desired := stages.Desired(p.Cluster, p.ControlPlane, asStageSettings(p.Settings), p.references(ctx))
+	desired, err := p.desired(ctx)
 	outcome := Outcome{Given: desired}
 
 	if p.Promoted != nil {
 		outcome.Given = p.Promoted.State
+	}
+
+	if err != nil {
+		return outcome, err
+	}
+
+	if p.Promoted.Withdraws(p.Cluster, p.ControlPlane) {
+		err := p.resetVersion(ctx)
+		outcome.Changed = err == nil
+
+		return outcome, err
 	}
 
 	if p.ControlPlane.Spec.NodeOperations.After.IsDefined() {
@@ -95,7 +106,7 @@ func (p *Promoter) Promote(ctx context.Context) (Outcome, error) {
 		return outcome, p.spendConsents(ctx)
 	}
 
-	err := p.record(ctx, outcome.Promoted)
+	err = p.record(ctx, outcome.Promoted)
 	outcome.Changed = err == nil
 
 	return outcome, err
@@ -149,35 +160,38 @@ func (p *Promoter) closedWindows() admission.Blocker {
 	return schedule.CheckWindows(spec.Windows, p.Now)
 }
 
-// references returns a function that reports whether a machine of the cluster references a patch. Its first call reads the TalosConfigs.
-func (p *Promoter) references(ctx context.Context) func(string) bool {
-	all := sync.OnceValue(func() sets.Set[bootstrapv1.PatchReference] {
+// desired reads the TalosConfigs only if a patch applies by reference alone. Cluster API labels those of Machines and MachinePools.
+func (p *Promoter) desired(ctx context.Context) (state stages.State, err error) {
+	references := sync.OnceValue(func() sets.Set[bootstrapv1.PatchReference] {
+		configs := &bootstrapv1.TalosConfigList{}
+		err = p.Client.List(ctx, configs, client.InNamespace(p.Cluster.Namespace),
+			client.MatchingLabels{clusterv1.ClusterNameLabel: p.Cluster.Name}, client.UnsafeDisableDeepCopy)
+
 		referenced := sets.New(p.ControlPlane.Spec.TalosConfigSpec.PatchRefs...)
-
-		for i := range p.Machines {
-			config := &bootstrapv1.TalosConfig{}
-			key := client.ObjectKey{Namespace: p.Cluster.Namespace, Name: p.Machines[i].Spec.Bootstrap.ConfigRef.Name}
-
-			if p.Client.Get(ctx, key, config, client.UnsafeDisableDeepCopy) == nil { // The cache fails only if there is none.
-				referenced.Insert(config.Spec.PatchRefs...)
-			}
+		for i := range configs.Items {
+			referenced.Insert(configs.Items[i].Spec.PatchRefs...)
 		}
 
 		return referenced
 	})
 
-	return func(patch string) bool { return all().Has(bootstrapv1.PatchReference{Name: patch}) }
+	state = stages.Desired(p.Cluster, p.ControlPlane, asStageSettings(p.Settings), func(patch string) bool {
+		return references().Has(bootstrapv1.PatchReference{Name: patch})
+	})
+
+	return state, err
 }
 
 // Runs returns what later stages are to know. health is that of the nodes.
 func (p *Promoter) Runs(given *stages.State, health stages.Health) []controlplanev1.Run {
-	if health == stages.Settled && !p.runsKubernetes(given.Kubernetes) {
-		health = stages.Changing
-	}
-
 	config, _ := machineconfig.SelectClusterConfig(p.Cluster, p.Settings.ClusterConfigs) // The plan reports the error.
 
-	return stages.Track(p.ControlPlane.Status.NodeOperations.Runs, given.Runs(p.Promoted.ClusterConfig(config), p.Machines), health, p.Now)
+	wanted := given.Runs(p.Promoted.ClusterConfig(config), p.Machines)
+	if health == stages.Settled && !p.runsKubernetes(given.Kubernetes) {
+		health = stages.SettledButForKubernetes
+	}
+
+	return stages.Track(p.ControlPlane.Status.NodeOperations.Runs, wanted, health, p.Now)
 }
 
 // runsKubernetes reports whether Cluster API has finished an upgrade. Between its steps, all nodes are up to date.
@@ -189,6 +203,18 @@ func (p *Promoter) runsKubernetes(wanted string) bool {
 	}
 
 	return p.ControlPlane.Status.Version == wanted && !slices.ContainsFunc(p.Machines, lags)
+}
+
+// resetVersion lets Cluster API plan the upgrade again, which it does only while the control plane has none.
+func (p *Promoter) resetVersion(ctx context.Context) error {
+	changed := p.ControlPlane.DeepCopy()
+	changed.Spec.Version = p.Promoted.Kubernetes
+
+	if err := p.Client.Patch(ctx, changed, objects.IfUnchanged(p.ControlPlane)); err != nil {
+		return fmt.Errorf("withdraw Kubernetes %s from TalosControlPlane %s: %w", p.ControlPlane.Spec.Version, changed.Name, err)
+	}
+
+	return nil
 }
 
 // record writes the annotation, or removes it for nil.

@@ -51,6 +51,9 @@ func TestEachRolloutIsAnnouncedOnce(t *testing.T) {
 	betweenHops := planOf("UpToDate")
 	betweenHops.Path.Hops = []upgradepath.Hop{{Talos: "v1.14.9"}}
 
+	staged := planOf("WaitingForStage")
+	staged.Stage.Idle = true
+
 	for name, steps := range map[string][]step{
 		"two rollouts": {{running, announce.Started}, {running, ""}, {done, announce.Ended}, {done, ""}, {running, announce.Started}},
 		"waits":        {{running, announce.Started}, {planOf("EtcdUnsafe/Upgrade"), ""}, {unknown, ""}, {betweenHops, ""}, {done, announce.Ended}},
@@ -67,7 +70,8 @@ func TestEachRolloutIsAnnouncedOnce(t *testing.T) {
 		"windows": {
 			{planOf("PlanOnly/Upgrade"), ""}, {planOf("OutsideWindow/Upgrade"), ""}, {running, announce.Started}, {planOf("OutsideWindow/Upgrade"), ""}, {running, ""},
 		},
-		"no rollout": {{unknown, ""}, {planOf("VolumeLost"), ""}, {planOf("OperationRunning/Maintenance"), ""}, {planOf("MachineDeleting/Delete"), ""}, {done, ""}},
+		"an own change while another waits": {{staged, ""}, {running, announce.Started}, {staged, announce.Ended}},
+		"no rollout":                        {{unknown, ""}, {planOf("VolumeLost"), ""}, {planOf("OperationRunning/Maintenance"), ""}, {planOf("MachineDeleting/Delete"), ""}, {done, ""}},
 		"replacement": {
 			{planOf("AwaitingRollout"), ""}, {planOf("MachineDeleting/Delete", "AwaitingRollout"), announce.Started}, {planOf("AwaitingRollout"), ""}, {done, announce.Ended},
 		},

@@ -132,6 +132,7 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 		"the snapshot fails":             {edits: []edit{noWindows, rolloutAwaits(controlplanev1.PlanSnapshotBeforeRolloutReason)}, skip: old},
 		"a removed API is in use":        {edits: []edit{noWindows, rolloutAwaits(controlplanev1.PlanWaitingForTemplateReason)}, skip: old},
 		"a gate is closed":               {edits: []edit{noWindows, gateClosed}, skip: old},
+		"the version waits for a stage":  {edits: []edit{noWindows, func(in *unblock.Input) { in.AwaitsStage = true }}, skip: old},
 		"already released":               {edits: []edit{ichorSkips}},
 		"the upgrade runs":               {edits: []edit{noWindows}},
 		"the upgrade continues":          {edits: []edit{ichorSkips, noWindows}, skip: map[string]bool{"old": false}},
