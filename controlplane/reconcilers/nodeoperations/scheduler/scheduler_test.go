@@ -41,7 +41,9 @@ func own(f *scopetest.Fixture) *memory {
 	return memories[f]
 }
 
-func passOf(f *scopetest.Fixture) *pass { return newPass(f.Scope, Dependencies{}, own(f)) }
+func passOf(f *scopetest.Fixture) *pass {
+	return newPass(f.Scope, Dependencies{fleet: &promotion.Fleet{}}, own(f))
+}
 
 // The cache may lack a recent pause, so the scheduler reads the live Cluster before it grants work. It must yield for
 // light and disruptive work, on workers and control-plane nodes.

@@ -160,7 +160,7 @@ func (p *Promoter) closedWindows() admission.Blocker {
 	return schedule.CheckWindows(spec.Windows, p.Now)
 }
 
-// desired reads the TalosConfigs only if a patch applies by reference alone. Cluster API labels those of Machines and MachinePools.
+// desired reads the TalosConfigs of Machines and MachinePools only if a patch applies by reference alone.
 func (p *Promoter) desired(ctx context.Context) (state stages.State, err error) {
 	references := sync.OnceValue(func() sets.Set[bootstrapv1.PatchReference] {
 		configs := &bootstrapv1.TalosConfigList{}

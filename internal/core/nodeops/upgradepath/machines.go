@@ -35,7 +35,7 @@ func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterC
 	return p
 }
 
-// ofMachines returns the path of a control plane that has opted in. No node wants a newer Kubernetes than limit, unless that is zero.
+// ofMachines returns the path of a control plane that has opted in. Kubernetes stops at limit, unless that is zero.
 func ofMachines(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, limit version.Kubernetes, machines []clusterv1.Machine) Path {
 	spec := tcp.Spec
 	spec.Version = cmp.Or(limit.String(), spec.Version)
