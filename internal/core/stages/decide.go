@@ -115,7 +115,8 @@ func (in *Input) waitFor(c change) (shared []need, longest wait) {
 	for _, n := range c.needs {
 		sharing := false
 
-		for _, member := range in.Stage.Earlier {
+		// Clusters tend to finish in the order of their names. Naming the last spares a new message for each that does.
+		for _, member := range slices.Backward(in.Stage.Earlier) {
 			if isVersion(n.Name) || member.shares(n, in.Settings(member.Cluster.Namespace)) {
 				sharing = true
 				longest = longer(longest, in.waitAt(member, n))

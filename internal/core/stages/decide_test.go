@@ -270,3 +270,17 @@ func TestVersionThatTheTopologyNoLongerWantsIsWithdrawn(t *testing.T) {
 		w.Expect(w.promoted.Withdraws(w.prod.Cluster, w.prod.ControlPlane)).To(Equal(withdrawn), topology)
 	}
 }
+
+func TestMessageStaysTheSameWhileOtherClustersOfTheStageFinish(t *testing.T) {
+	w := newWorld(t, "prod")
+	slow := member("prod", "z", "")
+	slow.Cluster.Labels = w.staging.Cluster.Labels
+	w.others = []stages.Member{*slow}
+
+	w.setTalos(newTalos, w.staging, w.prod)
+	first := w.decide().Hold
+	w.Expect(first.Message).To(ContainSubstring("Cluster z has not run"))
+
+	w.stagingIs(stages.Settled, time.Minute)
+	w.Expect(w.decide().Hold).To(Equal(first))
+}

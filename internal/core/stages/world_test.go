@@ -29,6 +29,7 @@ type world struct {
 
 	now           time.Time
 	staging, prod *stages.Member
+	others        []stages.Member
 	settings      map[string]*stages.Settings
 	promoted      *stages.Promoted
 	window        admission.Blocker
@@ -128,7 +129,7 @@ func (w *world) stagingIs(health stages.Health, lasts time.Duration) {
 func (w *world) decide() stages.Decision {
 	decision := stages.Decide(&stages.Input{
 		Cluster: w.prod.Cluster, ControlPlane: w.prod.ControlPlane, Promoted: w.promoted, Desired: w.desired(w.prod), Window: w.window, Now: w.now,
-		Stage:    stages.NewFleet([]stages.Member{*w.staging, *w.prod}).StageOf(w.prod.ControlPlane),
+		Stage:    stages.NewFleet(append([]stages.Member{*w.staging, *w.prod}, w.others...)).StageOf(w.prod.ControlPlane),
 		Settings: func(namespace string) stages.Settings { return *w.settings[namespace] },
 	})
 
