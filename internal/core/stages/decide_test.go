@@ -284,3 +284,14 @@ func TestMessageStaysTheSameWhileOtherClustersOfTheStageFinish(t *testing.T) {
 	w.stagingIs(stages.Settled, time.Minute)
 	w.Expect(w.decide().Hold).To(Equal(first))
 }
+
+func TestTimeCountsFromTheEndOfTheWatch(t *testing.T) {
+	w := newWorld(t, "prod")
+	w.setPatch(w.prod, "shared", "2", everyCluster)
+	w.watchedUntil = w.now.Add(5 * time.Minute)
+	w.stagingIs(stages.Settled, time.Hour)
+	w.holds("until 2027-01-01T01:05:00Z")
+
+	w.stagingIs(stages.Settled, 5*time.Minute)
+	w.passes()
+}

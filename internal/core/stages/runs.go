@@ -31,7 +31,7 @@ const (
 	// Troubled means that an operation has failed, or that a node is unhealthy although no operation explains that.
 	Troubled Health = iota
 
-	// Changing means that a node lacks something, or that a change is still being watched.
+	// Changing means that a node lacks something.
 	Changing
 
 	// SettledButForKubernetes means that Cluster API has yet to give some Machines the Kubernetes version.
@@ -72,8 +72,11 @@ func (s *State) Runs(config *bootstrapv1.TalosClusterConfig, machines []clusterv
 
 // Track returns status.nodeOperations.runs for a cluster that has been given wanted. A run's time starts when the
 // cluster is Settled, continues while other things are Changing, and starts again after the cluster was Troubled.
-func Track(stored []controlplanev1.Run, wanted sets.Set[Run], health Health, now time.Time) []controlplanev1.Run {
+//
+// While a change is watched, the start is set ahead to the end of that, so that an idle cluster needs no further write.
+func Track(stored []controlplanev1.Run, wanted sets.Set[Run], health Health, now, watchedUntil time.Time) []controlplanev1.Run {
 	at := metav1.NewTime(now.Truncate(time.Second))
+	start := metav1.NewTime(slices.MaxFunc([]time.Time{now, watchedUntil}, time.Time.Compare).Truncate(time.Second))
 	wanted = withDeletions(wanted, stored)
 	runs := make([]controlplanev1.Run, 0, len(wanted))
 
@@ -105,7 +108,7 @@ func Track(stored []controlplanev1.Run, wanted sets.Set[Run], health Health, now
 		settled := health == Settled || (health == SettledButForKubernetes && run.Name != kubernetesName)
 
 		if settled && run.Ended.IsZero() && run.HealthySince.IsZero() {
-			run.HealthySince = at
+			run.HealthySince = start
 		}
 	}
 

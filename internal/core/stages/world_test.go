@@ -29,6 +29,7 @@ type world struct {
 
 	now           time.Time
 	staging, prod *stages.Member
+	watchedUntil  time.Time
 	others        []stages.Member
 	settings      map[string]*stages.Settings
 	promoted      *stages.Promoted
@@ -121,7 +122,7 @@ func (w *world) desired(m *stages.Member) stages.State {
 func (w *world) stagingIs(health stages.Health, lasts time.Duration) {
 	given := w.desired(w.staging)
 	status := &w.staging.ControlPlane.Status.NodeOperations
-	status.Runs = stages.Track(status.Runs, given.Runs(w.config(w.staging), make([]clusterv1.Machine, 1)), health, w.now)
+	status.Runs = stages.Track(status.Runs, given.Runs(w.config(w.staging), make([]clusterv1.Machine, 1)), health, w.now, w.watchedUntil)
 	w.now = w.now.Add(lasts)
 }
 

@@ -68,7 +68,7 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 	}
 
 	plan = plan.WithRollouts(&v.Input).WithPath(&s.Path, v.Machines, v.unblocked.Waits)
-	plan.Runs = v.promoter.Runs(&v.promotion.Given, plan.Health(&v.Input))
+	plan.Runs = v.promoter.Runs(&v.promotion.Given, plan.Health(&v.Input), plan.WatchedUntil)
 	plan = plan.WithStage(v.promotion.Stage, v.promotion.Decision)
 	plan.Warnings = slices.Concat(plan.Warnings, v.unblocked.Warnings, s.unprotectedData(ctx))
 	plan.Settings = s.SettingsRevision

@@ -183,7 +183,7 @@ func (p *Promoter) desired(ctx context.Context) (state stages.State, err error) 
 }
 
 // Runs returns what later stages are to know. health is that of the nodes.
-func (p *Promoter) Runs(given *stages.State, health stages.Health) []controlplanev1.Run {
+func (p *Promoter) Runs(given *stages.State, health stages.Health, watchedUntil time.Time) []controlplanev1.Run {
 	config, _ := machineconfig.SelectClusterConfig(p.Cluster, p.Settings.ClusterConfigs) // The plan reports the error.
 
 	wanted := given.Runs(p.Promoted.ClusterConfig(config), p.Machines)
@@ -191,7 +191,7 @@ func (p *Promoter) Runs(given *stages.State, health stages.Health) []controlplan
 		health = stages.SettledButForKubernetes
 	}
 
-	return stages.Track(p.ControlPlane.Status.NodeOperations.Runs, wanted, health, p.Now)
+	return stages.Track(p.ControlPlane.Status.NodeOperations.Runs, wanted, health, p.Now, watchedUntil)
 }
 
 // runsKubernetes reports whether Cluster API has finished an upgrade. Between its steps, all nodes are up to date.

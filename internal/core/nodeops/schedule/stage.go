@@ -61,7 +61,7 @@ func (p Plan) Health(c *Input) stages.Health {
 	switch {
 	case p.TakingBack, p.EndpointDown != "", slices.ContainsFunc(c.Machines, troubled):
 		return stages.Troubled
-	case p.Reason != controlplanev1.PlanUpToDateReason, len(p.Path.Hops) > 0, c.Disconnected, c.Now.Before(p.WatchedUntil):
+	case p.Reason != controlplanev1.PlanUpToDateReason, len(p.Path.Hops) > 0, c.Disconnected:
 		return stages.Changing
 	default:
 		return stages.Settled

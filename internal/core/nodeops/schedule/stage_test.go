@@ -25,7 +25,6 @@ func TestHealthThatLaterStagesSee(t *testing.T) {
 	}{
 		"up to date":       {func(*schedule.Plan, *nodeops.Machine) {}, stages.Settled},
 		"pending work":     {func(p *schedule.Plan, _ *nodeops.Machine) { p.Reason = controlplanev1.OutsideWindowReason }, stages.Changing},
-		"a running watch":  {func(p *schedule.Plan, _ *nodeops.Machine) { p.WatchedUntil = at.Add(time.Second) }, stages.Changing},
 		"a take-back":      {func(p *schedule.Plan, _ *nodeops.Machine) { p.TakingBack = true }, stages.Troubled},
 		"a dead endpoint":  {func(p *schedule.Plan, _ *nodeops.Machine) { p.EndpointDown = "refused" }, stages.Troubled},
 		"a failure":        {func(_ *schedule.Plan, m *nodeops.Machine) { m.State.Failure.Kind = nodeops.KindConfig }, stages.Troubled},
