@@ -46,7 +46,7 @@ var (
 	// omittedFields matches what the pages leave out of a status: a whole line, or the start of a list item.
 	omittedFields = regexp.MustCompile(`(?m)^ +(since|observedGeneration|watchedUntil|leaderLease): .*\n|(\w+Time: .*|\w*[gG]eneration: .*|message: "")\n +`)
 	// randomValues matches the fields whose values differ between runs.
-	randomValues = regexp.MustCompile(`(renderedHash|systemUUID|hardwareAddress|settingsRevision): .*`)
+	randomValues = regexp.MustCompile(`(renderedHash|systemUUID|hardwareAddress|settingsRevision|healthySince): .*`)
 	clusterName  = regexp.MustCompile(`\b` + cluster + `\b`)
 )
 
