@@ -75,7 +75,8 @@ func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	var plan schedule.Plan
 
 	stored := c.plan()
-	stored.Settings = "" // only the managers read it
+	stored.Settings = "" // only the managers read these
+	stored.Runs = nil
 
 	c.Expect(json.Unmarshal([]byte(c.run("plan", "-o", "json")), &plan)).To(Succeed())
 	c.Expect(plan).To(Equal(stored))
