@@ -53,6 +53,9 @@ type audit struct {
 	// started lists the Machines in the order in which their operations began.
 	started []string
 
+	// upgradeWritten is when the manager last wrote to a Machine that was being upgraded. That includes the upgrade's end.
+	upgradeWritten time.Time
+
 	// done counts the calls and Jobs of each Machine's current operation.
 	done map[string]map[string]int
 }
@@ -200,7 +203,7 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	machine := a.Machine(name)
 	record := stateOf(machine).Record
 
-	if call == "Pull" && record.ID == "" && slices.ContainsFunc(a.Machines(), upgradesTalos) { // the next node pulls ahead
+	if call == "Pull" && record.ID == "" && a.mayPullAhead() {
 		return
 	}
 
@@ -217,6 +220,27 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 	}
 
 	a.checkOwnCall(node, machine, call)
+}
+
+// noteWrite must precede each write of the manager to a Machine.
+func (a *audit) noteWrite(stored *clusterv1.Machine) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if upgradesTalos(*stored) {
+		a.upgradeWritten = time.Now()
+	}
+}
+
+// mayPullAhead reports whether a node is being upgraded. The next node is told to pull during that upgrade, so its call
+// can also arrive just after the end.
+func (a *audit) mayPullAhead() bool {
+	running := slices.ContainsFunc(a.Machines(), upgradesTalos)
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	return running || time.Since(a.upgradeWritten) <= Tick
 }
 
 func upgradesTalos(machine clusterv1.Machine) bool {

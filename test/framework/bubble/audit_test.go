@@ -94,6 +94,9 @@ var offenses = map[string]struct {
 		r.Lock("w1")
 		r.reboot("w1")
 	}, []string{"without a stored record", "while it can be remediated", "Reboot on w1 while it is locked", "before it is drained"}},
+	"a pull outside any upgrade": {OneWorker, func(r rogue) {
+		r.call("w1", "ImagePull", &machineapi.ImagePullRequest{}, &machineapi.ImagePullResponse{})
+	}, []string{"Pull on w1 without a stored record"}},
 	"a second rollback": {Shape{}, func(r rogue) {
 		r.start("cp1", nodeops.StepPrepare)
 		r.rollBack("cp1")

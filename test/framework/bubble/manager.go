@@ -291,6 +291,8 @@ func (c *Cluster) patchFromManager(ctx context.Context, api client.WithWatch, ob
 		return err
 	}
 
+	c.Audit.noteWrite(before)
+
 	if err := api.Patch(ctx, object, patch, options...); err != nil {
 		return err
 	}
