@@ -24,6 +24,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
@@ -93,7 +94,10 @@ type Reconciler struct {
 	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
 }
 
-const conflictDelay = time.Second
+// afterConflict waits at least a second, because a reconcile reads much.
+func afterConflict(err error) ctrl.Result {
+	return ctrl.Result{RequeueAfter: max(time.Second, retry.DelayAfter(err))}
+}
 
 // Reconcile performs at most one action on a control plane.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -198,7 +202,7 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 
 	// Decide again once the cache has the conflicting write.
 	if apierrors.IsConflict(actErr) {
-		return ctrl.Result{RequeueAfter: conflictDelay}, err
+		return afterConflict(actErr), err
 	}
 
 	return result, reconcileError(actErr, err)

@@ -47,7 +47,7 @@ func (r reporter) report(ctx context.Context, seen *observation, decision contro
 
 	err := r.patchStatus(ctx, before, tcp)
 	if apierrors.IsConflict(err) {
-		return ctrl.Result{RequeueAfter: conflictDelay}, machinesErr
+		return afterConflict(err), machinesErr
 	}
 
 	return ctrl.Result{RequeueAfter: r.requeueDelay(seen, decision)}, errors.Join(machinesErr, err)

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/apiwarnings"
 	"sigs.k8s.io/cluster-api/util/flags"
@@ -25,6 +26,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
+
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 )
 
 // cacheSyncTimeout is long enough to list a large management cluster.
@@ -138,6 +141,7 @@ func (m Manager) options(o *Options) (ctrl.Options, error) {
 			KeyName:      o.WebhookKeyName,
 			TLSOpts:      tlsOptions,
 		}),
+		NewClient: newClient,
 		Cache: cache.Options{
 			DefaultFieldSelector: within(o.Namespace),
 			SyncPeriod:           &o.SyncPeriod,
@@ -145,4 +149,13 @@ func (m Manager) options(o *Options) (ctrl.Options, error) {
 			ByObject:             m.Objects,
 		},
 	}, nil
+}
+
+func newClient(restConfig *rest.Config, options client.Options) (client.Client, error) {
+	c, err := client.New(restConfig, options)
+	if err != nil {
+		return nil, err
+	}
+
+	return retry.SkipOutdated(c, clock.RealClock{}), nil
 }

@@ -4,6 +4,7 @@
 package retry
 
 import (
+	"errors"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,14 +16,26 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// ConflictDelay gives the cache time to catch up after a write conflict.
-const ConflictDelay = 100 * time.Millisecond
+// The delay after a write conflict gives the cache time to catch up.
+const (
+	ConflictDelay    = 100 * time.Millisecond
+	maxConflictDelay = 5 * time.Second
+)
+
+// DelayAfter returns the delay after a conflict. It doubles for as long as SkipOutdated finds the cache to be behind.
+func DelayAfter(conflict error) time.Duration {
+	if outdated, known := errors.AsType[*outdatedError](conflict); known {
+		return min(max(ConflictDelay, outdated.age), maxConflictDelay)
+	}
+
+	return ConflictDelay
+}
 
 // OnConflict turns a write conflict into a quiet requeue. It drops the result of any other error, which the work queue retries.
 func OnConflict(result ctrl.Result, err error) (ctrl.Result, error) {
 	switch {
 	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: ConflictDelay}, nil
+		return ctrl.Result{RequeueAfter: DelayAfter(err)}, nil
 	case err != nil:
 		return ctrl.Result{}, err
 	default:
