@@ -36,6 +36,11 @@ const (
 	// publishInterval limits how often a plan is written for new details. A large one gets publishPerNode per row.
 	publishInterval = time.Second
 	publishPerNode  = 10 * time.Millisecond
+
+	// A slow API server is to spend its time on the operations rather than on reports of their steps. So the interval is
+	// also publishPerWrite times the duration of the last write, up to slowPublishInterval.
+	publishPerWrite     = 20
+	slowPublishInterval = 15 * time.Second
 )
 
 var (
@@ -95,7 +100,10 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 
 // untilPublishing returns how long until a plan with that many rows may be written again. Larger plans wait longer.
 func (s reporter) untilPublishing(rows int) time.Duration {
-	return max(publishInterval, time.Duration(rows)*publishPerNode) - s.Clock.Since(s.remembered.published)
+	forSize := time.Duration(rows) * publishPerNode
+	forLoad := min(s.remembered.writeTime*publishPerWrite, slowPublishInterval)
+
+	return max(publishInterval, forSize, forLoad) - s.Clock.Since(s.remembered.published)
 }
 
 // publish writes what has changed in the plan. A new reason is written at once, and other changes at a limited rate.
@@ -161,11 +169,14 @@ func (s reporter) publishSummary(ctx context.Context, summary schedule.Summary) 
 		return err
 	}
 
+	began := s.Clock.Now()
+
 	if err := disruption.WriteSummary(ctx, s.Client, tcp, summary); err != nil {
 		return err
 	}
 
 	s.remembered.published = s.Clock.Now()
+	s.remembered.writeTime = s.Clock.Since(began)
 
 	// Routine reasons get no event here, because the executor reports progress in events of the Machines.
 	if row := reasons.Of(summary.Reason); !row.Routine() && tcp.Status.NodeOperations.Message != prose.Message(summary.Message) {

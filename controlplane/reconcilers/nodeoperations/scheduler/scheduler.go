@@ -87,6 +87,9 @@ type memory struct {
 	storageWarnings     storageWarnings
 	rollout             *announce.Rollout
 
+	// writeTime is how long the last write of the plan's summary took.
+	writeTime time.Duration
+
 	// copied belongs to the Promoter.
 	copied string
 

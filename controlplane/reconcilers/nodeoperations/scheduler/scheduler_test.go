@@ -303,6 +303,27 @@ func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g.Expect(announced).To(HaveLen(1), "the same message gets no second Event")
 }
 
+func TestPlanIsWrittenLessOftenToASlowAPIServer(t *testing.T) {
+	intervals := map[time.Duration]time.Duration{10 * time.Millisecond: time.Second, 200 * time.Millisecond: 4 * time.Second, time.Minute: 15 * time.Second}
+
+	for writeTime, interval := range intervals {
+		f := scopetest.New()
+		clock := clocktesting.NewFakeClock(scopetest.Now)
+		f.Clock = clock
+		f.Client = interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
+			SubResourcePatch: func(context.Context, client.Client, string, client.Object, client.Patch, ...client.SubResourcePatchOption) error {
+				clock.Step(writeTime)
+
+				return nil
+			},
+		})
+
+		scopetest.Must(f.Client.Create(t.Context(), f.TCP))
+		scopetest.Must(passOf(f).reporter.publishSummary(t.Context(), schedule.Summary{Reason: controlplanev1.PlanUpToDateReason}))
+		NewWithT(t).Expect(passOf(f).reporter.untilPublishing(1)).To(Equal(interval))
+	}
+}
+
 func needs(work nodeops.Work) func(*scopetest.Fixture) {
 	return func(f *scopetest.Fixture) {
 		f.Facts.Assessment.Work = work
