@@ -62,7 +62,7 @@ func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machi
 	}
 
 	// The apply includes the owner reference, which must not be restored after --cascade=orphan.
-	after, err := r.applyOnce(ctx, seen, m, fieldManager, wanted, m.stored.ResourceVersion, stateOf(m.stored, m.stored.Spec))
+	after, err := r.applyOnce(ctx, seen, m, fieldManager, wanted, m.stored.ResourceVersion, stateOf(m.stored, wanted, m.stored.Spec))
 	if err != nil {
 		return fmt.Errorf("machine %s: %w", m.stored.Name, err)
 	}
@@ -73,7 +73,7 @@ func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machi
 			return err
 		}
 
-		seen.plane.remember(m, wanted, stateOf(machine, machine.Spec))
+		seen.plane.remember(m, wanted, stateOf(machine, wanted, machine.Spec))
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, after.GetResourceVersion())
 		m.object.ObjectMeta = *machine.ObjectMeta.DeepCopy()
 		m.stored.ObjectMeta = *machine.ObjectMeta.DeepCopy()
@@ -124,13 +124,13 @@ func (r maintainer) propagateToDeleted(ctx context.Context, seen *observation, m
 func (r maintainer) propagateMetadata(ctx context.Context, seen *observation, m *machine, object metav1.Object, apiVersion, kind string) error {
 	wanted := seen.templateMetadata(object, apiVersion, kind)
 
-	after, err := r.applyOnce(ctx, seen, m, metadataFieldManager, wanted, "", stateOf(object, nil))
+	after, err := r.applyOnce(ctx, seen, m, metadataFieldManager, wanted, "", stateOf(object, wanted, nil))
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", kind, object.GetName(), err)
 	}
 
 	if after != nil {
-		seen.plane.remember(m, wanted, stateOf(after, nil))
+		seen.plane.remember(m, wanted, stateOf(after, wanted, nil))
 	}
 
 	return nil
@@ -243,12 +243,19 @@ func toUnstructured(scheme *runtime.Scheme, object client.Object) (*unstructured
 	return out, nil
 }
 
-// stateOf digests the fields that others may change and an apply would restore.
-func stateOf(object metav1.Object, spec any) string {
+// stateOf digests the fields that others may change and an apply of wanted would restore. It ignores other labels and
+// annotations, such as the record of a node operation, which changes with every step.
+func stateOf(object, wanted metav1.Object, spec any) string {
 	return digest(map[string]any{
-		"labels": object.GetLabels(), "annotations": object.GetAnnotations(), "owners": object.GetOwnerReferences(), "spec": spec,
+		"labels":      only(object.GetLabels(), wanted.GetLabels()),
+		"annotations": only(object.GetAnnotations(), wanted.GetAnnotations()),
+		"owners":      object.GetOwnerReferences(),
+		"spec":        spec,
 	})
 }
+
+// only returns the entries of all whose keys are in some.
+func only(all, some map[string]string) map[string]string { return without(all, without(all, some)) }
 
 func digest(v any) string {
 	content, err := json.Marshal(v)

@@ -69,6 +69,15 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	check.EqualIn(t, "at first", planes*machines*3, pass())
 	check.EqualIn(t, "unchanged", 0, pass())
 
+	// Only an edit of what has been applied needs another apply. The record of a node operation does not.
+	edited := fleet[1].machines[0].stored
+	metav1.SetMetaDataAnnotation(&edited.ObjectMeta, "example.com/step", "Drain")
+	metav1.SetMetaDataLabel(&edited.ObjectMeta, "example.com/rack", "a")
+	check.EqualIn(t, "after an edit of other metadata", 0, pass())
+
+	metav1.SetMetaDataLabel(&edited.ObjectMeta, clusterv1.ClusterNameLabel, "other")
+	check.EqualIn(t, "after an edit of an applied label", 1, pass())
+
 	// A change to one control plane's template is applied only to its own objects.
 	fleet[7].controlPlane.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"tier": "gold"}
 
