@@ -143,7 +143,7 @@ func main() {
 	flag.IntVar(&s.configs, "configs", 10_000, "memory: number of TalosConfigs")
 	flag.IntVar(&s.hostileTries, "tries", 3, "hostile: number of requests per patch")
 	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
-	flag.StringVar(&s.profiles, "profiles", "", "adopt, idle, memory, rollouts, upgrades: directory to write pprof profiles to")
+	flag.StringVar(&s.profiles, "profiles", "", "adopt, idle, memory, rollouts, stages, upgrades: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.adoptFiles, "adopt-files", 50, "adopt: number of config files, which is compared with ten times as many")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")

@@ -110,7 +110,7 @@ func (m *meter) measure(ctx context.Context, name string, rollout func() error) 
 		profiling, stop := context.WithCancel(ctx)
 		defer stop()
 
-		go m.profile(profiling, name)
+		go m.profile(profiling, fmt.Sprintf("%s-%d", name, len(m.workers)))
 	}
 
 	pollsBefore := countPolls(m.workers)
@@ -141,7 +141,7 @@ func (m *meter) profile(ctx context.Context, name string) {
 	for i := 0; ; i++ {
 		content, err := m.diagnostics.Get(ctx, manager, "/debug/pprof/profile?seconds=2")
 		if err == nil {
-			err = os.WriteFile(filepath.Join(m.profiles, fmt.Sprintf("%s-%d-%03d.pprof", name, len(m.workers), i)), content, 0o600)
+			err = os.WriteFile(filepath.Join(m.profiles, fmt.Sprintf("%s-%03d.pprof", name, i)), content, 0o600)
 		}
 
 		if ctx.Err() != nil {

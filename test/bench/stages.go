@@ -26,7 +26,7 @@ func measureStages(ctx context.Context, s sizes) ([]result, error) {
 
 	for i, size := range []int{s.staged / 10, s.staged} {
 		_, err := withManager(ctx, stage.Options{Audit: true, CAPIFeatureGates: map[string]bool{"ClusterTopology": true}}, func(o *operations) (_ []result, err error) {
-			used[i], err = o.upgradeInStages(ctx, size)
+			used[i], err = o.upgradeInStages(ctx, size, s.profiles)
 
 			return nil, err
 		})
@@ -46,7 +46,7 @@ func measureStages(ctx context.Context, s sizes) ([]result, error) {
 }
 
 // upgradeInStages returns what the control-plane manager uses per cluster, from the edit until the last stage has finished.
-func (o *operations) upgradeInStages(ctx context.Context, size int) (usage, error) {
+func (o *operations) upgradeInStages(ctx context.Context, size int, profiles string) (usage, error) {
 	const from, to = "v1.14.7", "v1.14.9"
 
 	fleet := &stagedfleet.Fleet{Client: o.Client, Namespace: o.key.Namespace, Size: size, Talos: from, Kubernetes: []string{builder.KubernetesVersion}}
@@ -79,6 +79,20 @@ func (o *operations) upgradeInStages(ctx context.Context, size int) (usage, erro
 	reader, err := o.FollowRequests(installation.ControlPlane.User())
 	if err != nil {
 		return usage{}, err
+	}
+
+	if profiles != "" {
+		m := &meter{operations: o, profiles: profiles}
+
+		m.diagnostics, err = installation.NewDiagnostics(ctx, o.Client)
+		if err != nil {
+			return usage{}, err
+		}
+
+		profiling, stop := context.WithCancel(ctx)
+		defer stop()
+
+		go m.profile(profiling, fmt.Sprintf("stages-%d", size))
 	}
 
 	start := time.Now()
