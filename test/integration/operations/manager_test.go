@@ -37,14 +37,13 @@ func TestBootstrapManagerHasExactRBACAndCorrectMetricsLogsAndEvents(t *testing.T
 	w := newTenant(t, "whole")
 
 	work(w)
+	waitForReports(t, w) // Until then, a patch may still report the errors that work has corrected.
 
 	scraper := newScraper(t)
 	text := m.scrape(scraper)
 
 	t.Run("metrics", func(t *testing.T) { checkMetrics(t, text) })
 	t.Run("diagnostics", func(t *testing.T) { checkDiagnostics(t, m, scraper) })
-
-	waitForReports(t, w)
 
 	events := eventsOf(w)
 
