@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/wait"
-
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/framework/scale"
@@ -19,6 +17,9 @@ import (
 
 // maxStageGrowth allows for the noise of two runs.
 const maxStageGrowth = 1.2
+
+// maxStarting paces the set-up, which is not measured. Creating 100 clusters at once overloads an API server on two cores.
+const maxStarting = 12
 
 // measureStages measures a Talos upgrade that passes through three stages, in a fleet and in one a tenth of its size.
 func measureStages(ctx context.Context, s sizes) ([]result, error) {
@@ -49,28 +50,15 @@ func measureStages(ctx context.Context, s sizes) ([]result, error) {
 func (o *operations) upgradeInStages(ctx context.Context, size int, profiles string) (usage, error) {
 	const from, to = "v1.14.7", "v1.14.9"
 
-	fleet := &stagedfleet.Fleet{Client: o.Client, Namespace: o.key.Namespace, Size: size, Talos: from, Kubernetes: []string{builder.KubernetesVersion}}
-
-	await := func(talos string) error {
-		var behind string
-
-		err := wait.PollUntilContextTimeout(ctx, 2*time.Second, operationsTimeout, true, func(ctx context.Context) (_ bool, err error) {
-			behind, err = fleet.Behind(ctx, talos, builder.KubernetesVersion)
-
-			return behind == "", err
-		})
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, behind)
-		}
-
-		return nil
+	fleet := &stagedfleet.Fleet{
+		Client: o.Client, Namespace: o.key.Namespace, Size: size, MaxStarting: maxStarting, Talos: from, Kubernetes: []string{builder.KubernetesVersion},
 	}
 
 	if err := fleet.Create(ctx); err != nil {
 		return usage{}, err
 	}
 
-	if err := await(from); err != nil {
+	if err := fleet.Await(ctx, from, operationsTimeout); err != nil {
 		return usage{}, err
 	}
 
@@ -97,7 +85,7 @@ func (o *operations) upgradeInStages(ctx context.Context, size int, profiles str
 
 	start := time.Now()
 	before, beforeErr := scale.ProcessorTime(o.ControlPlane.PID())
-	upgradeErr := errors.Join(fleet.SetTalos(ctx, to), await(to))
+	upgradeErr := errors.Join(fleet.SetTalos(ctx, to), fleet.Await(ctx, to, operationsTimeout))
 	after, afterErr := scale.ProcessorTime(o.ControlPlane.PID())
 	requests, err := reader.Next()
 

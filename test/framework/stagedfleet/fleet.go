@@ -13,12 +13,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/wait"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -35,11 +37,17 @@ const (
 	Sysctl = "vm.max_map_count"
 )
 
+// creationTimeout is how long Create waits for one cluster.
+const creationTimeout = 15 * time.Minute
+
 // Fleet is Size clusters in one namespace. Each has one control-plane node, and its control plane has its name.
 type Fleet struct {
 	Client        client.Client
 	Namespace     string
 	Size, Workers int
+
+	// MaxStarting limits how many clusters Create lets start at a time. Zero is no limit.
+	MaxStarting int
 
 	// Talos is the first version. Kubernetes lists those that the class may use, beginning with the first.
 	Talos      string
@@ -69,6 +77,7 @@ func (f *Fleet) Stage(i int) int {
 }
 
 // Create creates the class, the shared settings and the Clusters. A later stage waits for a minute of health.
+// The last clusters are not up yet when it returns.
 func (f *Fleet) Create(ctx context.Context) error {
 	objects, err := f.class()
 	if err != nil {
@@ -83,19 +92,31 @@ func (f *Fleet) Create(ctx context.Context) error {
 	patch := builder.Patch("", Shared, builder.LegacySysctl(Sysctl, "262144")).With(func(p *bootstrapv1.TalosConfigPatch) { p.Spec.ClusterTargeting = all })
 	objects = append(append(objects, config), patch.Objects()...)
 
-	for i := range f.Size {
-		objects = append(objects, f.cluster(i))
+	for _, object := range objects {
+		if err := f.create(ctx, object); err != nil {
+			return err
+		}
 	}
 
-	for _, object := range objects {
-		object.SetNamespace(f.Namespace)
+	for i := range f.Size {
+		if f.MaxStarting > 0 && i >= f.MaxStarting {
+			if err := f.await(ctx, i-f.MaxStarting, f.Talos, creationTimeout); err != nil {
+				return err
+			}
+		}
 
-		if err := f.Client.Create(ctx, object); err != nil {
+		if err := f.create(ctx, f.cluster(i)); err != nil {
 			return err
 		}
 	}
 
 	return nil
+}
+
+func (f *Fleet) create(ctx context.Context, object client.Object) error {
+	object.SetNamespace(f.Namespace)
+
+	return f.Client.Create(ctx, object)
 }
 
 // class returns the class for simulated machines. Its only etcd member may reboot, which no variable allows.
@@ -195,18 +216,54 @@ func (f *Fleet) patch(ctx context.Context, object client.Object, name, format, v
 	return f.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, format, value)))
 }
 
+// Await waits until all clusters are up to date with a Talos version and the first version of Kubernetes.
+func (f *Fleet) Await(ctx context.Context, talos string, timeout time.Duration) error {
+	deadline := time.Now().Add(timeout)
+
+	for i := range f.Size {
+		if err := f.await(ctx, i, talos, time.Until(deadline)); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+func (f *Fleet) await(ctx context.Context, i int, talos string, timeout time.Duration) error {
+	var behind string
+
+	err := wait.PollUntilContextTimeout(ctx, time.Second, timeout, true, func(ctx context.Context) (_ bool, err error) {
+		behind, err = f.behind(ctx, i, talos, f.Kubernetes[0])
+
+		return behind == "", err
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, behind)
+	}
+
+	return nil
+}
+
 // Behind describes the first cluster that does not have all its nodes up to date with two versions, or returns "".
 func (f *Fleet) Behind(ctx context.Context, talos, kubernetes string) (string, error) {
 	for i := range f.Size {
-		tcp := &controlplanev1.TalosControlPlane{}
-		if err := f.Client.Get(ctx, f.Key(i), tcp); client.IgnoreNotFound(err) != nil {
-			return "", err
+		if behind, err := f.behind(ctx, i, talos, kubernetes); err != nil || behind != "" {
+			return behind, err
 		}
+	}
 
-		nodes := &tcp.Status.NodeOperations
-		if int(nodes.UpToDate) != 1+f.Workers || nodes.TalosVersion != talos || tcp.Status.Version != kubernetes {
-			return fmt.Sprintf("%s has Talos %s and Kubernetes %s: %s: %s", f.Key(i).Name, nodes.TalosVersion, tcp.Status.Version, nodes.Message, tcp.Status.Plan.Message), nil
-		}
+	return "", nil
+}
+
+func (f *Fleet) behind(ctx context.Context, i int, talos, kubernetes string) (string, error) {
+	tcp := &controlplanev1.TalosControlPlane{}
+	if err := f.Client.Get(ctx, f.Key(i), tcp); client.IgnoreNotFound(err) != nil {
+		return "", err
+	}
+
+	nodes := &tcp.Status.NodeOperations
+	if int(nodes.UpToDate) != 1+f.Workers || nodes.TalosVersion != talos || tcp.Status.Version != kubernetes {
+		return fmt.Sprintf("%s has Talos %s and Kubernetes %s: %s: %s", f.Key(i).Name, nodes.TalosVersion, tcp.Status.Version, nodes.Message, tcp.Status.Plan.Message), nil
 	}
 
 	return "", nil
