@@ -197,11 +197,7 @@ func apiServerAnswers(ctx context.Context, hostPort string) bool {
 	}
 	client := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
-		TLSClientConfig: &tls.Config{
-			InsecureSkipVerify: true, //nolint:gosec // A load balancer knows no authority of the cluster.
-			MinVersion:         tls.VersionTLS12,
-			CurvePreferences:   []tls.CurveID{tls.X25519}, // cheaper than the default, and each server is checked every second
-		},
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}, //nolint:gosec // A load balancer knows no authority of the cluster.
 	}}
 	response, err := client.Do(request)
 	if err != nil {
