@@ -88,7 +88,7 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 	set.DurationVar(&o.RemoteConditionsGracePeriod, "remote-conditions-grace-period", o.RemoteConditionsGracePeriod,
 		"How long a workload cluster or node may be unreachable before its conditions become Unknown.")
 	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval,
-		"Interval between polls of healthy control-plane nodes.")
+		"Interval between polls of healthy nodes.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
 		"Interval between polls of control-plane nodes while waiting for a change. New nodes are polled more often.")
 	addTimingFlags(set, &o.OperationTiming)
