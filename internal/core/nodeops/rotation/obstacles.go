@@ -97,8 +97,8 @@ func (r *Rotation) subjectObstacle(c *schedule.Input, subject secrets.Subject) s
 		},
 		{
 			[]secrets.Subject{secrets.EtcdCA},
-			"each reboot of a control plane this small stops the Kubernetes API; withdraw the request, or set ",
-			only(rebootsCostQuorum(c), "spec.nodeOperations.allowDowntime"),
+			"each reboot of a control plane this small stops the Kubernetes API; withdraw the request, or ",
+			wayToReboot(c),
 		},
 		{
 			[]secrets.Subject{secrets.TalosCA, secrets.JoinToken},
@@ -122,12 +122,16 @@ func only(condition bool, text string) string {
 	return text
 }
 
-func rebootsCostQuorum(c *schedule.Input) bool {
-	const smallestWithSpare = 3
-
-	members := lists.Count(c.Machines, func(m nodeops.Machine) bool { return m.ControlPlane })
-
-	return members < smallestWithSpare && !ptr.Deref(c.Spec.AllowDowntime, false)
+// wayToReboot returns what the user must do before the control-plane nodes can reboot, or "".
+func wayToReboot(c *schedule.Input) string {
+	switch lists.Count(c.Machines, func(m nodeops.Machine) bool { return m.ControlPlane }) {
+	case 1:
+		return only(!ptr.Deref(c.Spec.AllowDowntime, false), "set spec.nodeOperations.allowDowntime")
+	case 2: // allowDowntime does not permit a reboot that costs etcd its quorum
+		return "add a third control-plane Machine"
+	default:
+		return ""
+	}
 }
 
 func before114(m *nodeops.Machine) bool {

@@ -22,6 +22,7 @@ func rotating(subjects ...secrets.Subject) *fixture {
 	r := newRotation(rotation.Trust{})
 	r.Subjects = subjects
 	r.Spec.AllowDowntime = new(true)
+	r.Get("cp2").ControlPlane = false
 	r.Unserved = func() string { return "" }
 	r.Each("", func(m *nodeops.Machine) { m.Assessment.Current.Version = "v1.14.7" })
 
@@ -35,7 +36,8 @@ func TestObstacleOfOneSecretHoldsNoOther(t *testing.T) {
 	}{
 		"first upgrade a2":          {secrets.EncryptionKey, func(r *fixture) { r.Get("a2").Assessment.Current.Version = "v1.13.9" }},
 		"the container of cp1":      {secrets.EtcdCA, func(r *fixture) { r.Get("cp1").Assessment.InContainer = true }},
-		"allowDowntime":             {secrets.EtcdCA, func(r *fixture) { r.Spec.AllowDowntime = nil; r.Get("cp1").ControlPlane = false }},
+		"allowDowntime":             {secrets.EtcdCA, func(r *fixture) { r.Spec.AllowDowntime = nil }},
+		"add a third":               {secrets.EtcdCA, func(r *fixture) { r.Get("cp2").ControlPlane = true }},
 		"keyDocumentsSecretRef":     {secrets.ServiceAccountKey, func(r *fixture) { r.KeyDocuments = true }},
 		"turn KubeSpan off":         {secrets.DiscoverySecret, func(r *fixture) { r.Get("b1").Assessment.KubeSpan = true }},
 		"retained TalosHosts w9":    {secrets.JoinToken, func(r *fixture) { r.Retained = []string{"w9"} }},
