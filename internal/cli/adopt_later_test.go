@@ -99,22 +99,6 @@ func TestDiffNamesTheDefaultsThatAMinorUpgradeChanges(t *testing.T) {
 	}
 }
 
-// From config files alone, adopt cannot tell whether a cluster runs Longhorn. It prints a note on that unless a config
-// mentions Longhorn.
-func TestAdoptNotesThatAFileDoesNotShowLonghorn(t *testing.T) {
-	t.Parallel()
-
-	const note = "no config mentions Longhorn: if you run it"
-
-	a := newAdoption(t, 12)
-	a.add("cp1")
-	a.Expect(a.succeeds()).To(ContainSubstring(note))
-
-	a = newAdoption(t, 12)
-	a.add("cp1", `machine: {nodeLabels: {node.longhorn.io/create-default-disk: "true"}}`)
-	a.Expect(a.succeeds()).NotTo(ContainSubstring(note))
-}
-
 // Adoption accepts a risky setting that the cluster already runs. That must not disable the rule: after the string old
 // is replaced with changed in the adopted files, diff must fail with the same rule.
 func TestOutageRulesGuardTheLaterChangesOfAnAdoptedSetting(t *testing.T) {

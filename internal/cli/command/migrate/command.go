@@ -52,7 +52,7 @@ func (o *CommandOptions) Run(ctx context.Context) error {
 func (o *CommandOptions) migrate(ctx context.Context) error {
 	c, cluster, err := o.Connection.Cluster(ctx, o.Cluster)
 	if meta.IsNoMatchError(err) {
-		return console.Finding(fmt.Errorf("the management cluster does not serve %s, and Ichor needs Cluster API 1.14: "+
+		return console.Finding(fmt.Errorf("the management cluster does not serve %s, and a migration needs Cluster API 1.14: "+
 			"check the kubeconfig, or upgrade with clusterctl, from 1.10 to 1.13 and then to 1.14 (%w)", clusterv1.GroupVersion, err))
 	}
 

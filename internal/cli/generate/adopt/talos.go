@@ -112,15 +112,10 @@ func (model *Model) schematic(m *Member, id string) (string, bootstrapv1.Schemat
 	return id, bootstrapv1.Schematic{}
 }
 
-// findLonghorn adds a TalosStorage for the nodes that are prepared for Longhorn, so that its volumes are protected.
+// findLonghorn adds a TalosStorage for the nodes that are prepared for Longhorn.
 func (model *Model) findLonghorn() {
 	prepared := xslices.Filter(model.Members, func(m *Member) bool { return slices.ContainsFunc(m.settings, preparesLonghorn) })
-
 	if len(prepared) == 0 {
-		if slices.ContainsFunc(model.Members, (*Member).mayRunLonghorn) {
-			model.note("no config mentions Longhorn: if you run it, its volumes are protected only once node operations are activated, or once you add a TalosStorage with volume.type Existing")
-		}
-
 		return
 	}
 
@@ -131,11 +126,6 @@ func (model *Model) findLonghorn() {
 	storage.Spec.Volume.Type = bootstrapv1.StorageVolumeExisting
 
 	model.Shared = append(model.Shared, storage)
-}
-
-// mayRunLonghorn reports whether the node has iscsi-tools, or was read from a file, which does not list extensions.
-func (m *Member) mayRunLonghorn() bool {
-	return m.Reported.Version == "" || slices.Contains(m.Reported.Extensions, "iscsi-tools")
 }
 
 func preparesLonghorn(s setting) bool {
