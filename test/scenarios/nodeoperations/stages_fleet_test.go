@@ -5,7 +5,7 @@ package nodeoperations_test
 import (
 	"context"
 	"flag"
-	"maps"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -28,13 +28,32 @@ var (
 	fleetWorkers = flag.Int("cluster-workers", 1, "number of workers of each of those clusters")
 )
 
+// The changes that pass through the stages. Each waits on its own. anyChange stands for every call that changes a node.
+const (
+	anyChange        = "any change"
+	talosChange      = "the Talos upgrade"
+	kubernetesChange = "the Kubernetes upgrade"
+	patchChange      = "the edit of the patch"
+)
+
+// configParts match what each change sets in a machine config.
+var configParts = map[string]*regexp.Regexp{
+	kubernetesChange: regexp.MustCompile(`/(kube-[a-z-]+|kubelet):v[\d.]+`),
+	patchChange:      regexp.MustCompile(regexp.QuoteMeta(stagedfleet.Sysctl) + `: \S+`),
+}
+
+type stagedChange struct {
+	stage int
+	name  string
+}
+
 // stagedFleet records when the nodes of each stage were changed.
 type stagedFleet struct {
 	*scenario.Scenario
 	stagedfleet.Fleet
 
 	mu          sync.Mutex
-	first, last map[int]time.Time
+	first, last map[stagedChange]time.Time
 }
 
 // One commit raises Talos and Kubernetes by two minor versions each and edits a shared patch. Its Talos image does not
@@ -49,7 +68,7 @@ func TestOneCommitPassesThroughThreeStages(t *testing.T) {
 	t.Parallel()
 
 	created := suite.New(t)
-	f := &stagedFleet{Scenario: created, first: map[int]time.Time{}, last: map[int]time.Time{}, Fleet: stagedfleet.Fleet{
+	f := &stagedFleet{Scenario: created, first: map[stagedChange]time.Time{}, last: map[stagedChange]time.Time{}, Fleet: stagedfleet.Fleet{
 		Client: suite.Client, Namespace: created.Namespace, Size: *fleetSize, Workers: *fleetWorkers, Talos: talos112, Kubernetes: []string{from, mistaken, between, to},
 		Variables: map[string]string{
 			"upgradePath": `{"mode": "Stepwise", "talosVersions": ["` + talos113 + `"]}`,
@@ -94,18 +113,29 @@ func TestOneCommitPassesThroughThreeStages(t *testing.T) {
 			}
 		}
 
-		f.mu.Lock()
-		defer f.mu.Unlock()
-
-		for stage, began := range f.first {
-			// The first call comes a little after the operation's start.
-			f.Expect(began.Sub(began.Truncate(3*time.Minute))).To(BeNumerically("<", 135*time.Second), "stage %d began at %s, outside its window", stage, began)
-		}
-
-		for _, stage := range []int{2, 3} {
-			f.Expect(f.first[stage].Sub(f.last[stage-1])).To(BeNumerically(">=", time.Minute), "the wait of stage %d", stage)
-		}
+		f.followedInWindows()
 	})
+}
+
+// followedInWindows checks that each stage began in its window, and each change a minute after the stage before had it.
+func (f *stagedFleet) followedInWindows() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	for _, stage := range []int{1, 2, 3} {
+		// The first call comes a little after the operation's start.
+		began := f.first[stagedChange{stage, anyChange}]
+		f.Expect(began.Sub(began.Truncate(3*time.Minute))).To(BeNumerically("<", 135*time.Second), "stage %d began at %s, outside its window", stage, began)
+
+		for _, name := range []string{talosChange, kubernetesChange, patchChange} {
+			f.Expect(f.first).To(HaveKey(stagedChange{stage, name}))
+
+			if stage > 1 {
+				waited := f.first[stagedChange{stage, name}].Sub(f.last[stagedChange{stage - 1, name}])
+				f.Expect(waited).To(BeNumerically(">=", time.Minute), "the wait of stage %d for %s", stage, name)
+			}
+		}
+	}
 }
 
 // reaches waits until the nodes of all clusters run two versions.
@@ -152,29 +182,56 @@ func (f *stagedFleet) watchNodes(faults talossim.Faults) {
 		for _, node := range suite.Farm.World(f.Fleet.Key(i)).Nodes() {
 			node.SetFaults(faults)
 			node.OnCall(func(_ context.Context, _ string, request any) {
-				switch request.(type) {
-				case *machineapi.ApplyConfigurationRequest, *machineapi.RebootRequest, *machineapi.UpgradeRequest:
-					f.noteChange(f.Fleet.Stage(i))
-				}
+				f.note(f.Fleet.Stage(i), changesOf(node, request))
 			})
 		}
 	}
 }
 
-func (f *stagedFleet) noteChange(stage int) {
+// changesOf names the changes that a request brings to a node.
+func changesOf(node *talossim.Node, request any) []string {
+	switch request := request.(type) {
+	case *machineapi.RebootRequest, *machineapi.UpgradeRequest:
+		return []string{anyChange, talosChange}
+	case *machineapi.ApplyConfigurationRequest:
+		names := []string{anyChange}
+
+		for name, part := range configParts {
+			if !slices.Equal(part.FindAllString(string(request.GetData()), -1), part.FindAllString(string(node.ActiveConfig()), -1)) {
+				names = append(names, name)
+			}
+		}
+
+		return names
+	default:
+		return nil
+	}
+}
+
+func (f *stagedFleet) note(stage int, names []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	f.last[stage] = time.Now()
-	if f.first[stage].IsZero() {
-		f.first[stage] = f.last[stage]
+	for _, name := range names {
+		change := stagedChange{stage, name}
+
+		f.last[change] = time.Now()
+		if f.first[change].IsZero() {
+			f.first[change] = f.last[change]
+		}
 	}
 }
 
 // touched returns the stages in which a node has been changed.
-func (f *stagedFleet) touched() []int {
+func (f *stagedFleet) touched() (stages []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	return slices.Collect(maps.Keys(f.first))
+	for change := range f.first {
+		if change.name == anyChange {
+			stages = append(stages, change.stage)
+		}
+	}
+
+	return stages
 }
