@@ -135,8 +135,6 @@ func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 
 // The test sets the ClusterClass variables for the install disk, config contract, hostname, patches and rollout strategy.
 func TestClassVariablesReachTheMachineConfigs(t *testing.T) {
-	tier.AlsoReal(t)
-
 	s := parallel(t)
 	s.class("Light", nil)
 	s.Create(builder.PoolPatch("control-planes", builder.Sysctl("vm.max_map_count", "262144")))

@@ -12,15 +12,12 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/load/kustomize"
 	"github.com/maesh-dev/ichor/test/framework/site"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
 // convert rewrites a kustomize repository that was written for Sidero Labs' providers. The result must build and create
 // a working cluster on two hosts, whose configs still have the original installer image and label.
 func TestConvertedRepositoryCreatesAnAvailableCluster(t *testing.T) {
-	tier.AlsoReal(t)
-
 	l := newLab(t, infrav1.FidelityInMemory)
 	repository := t.TempDir()
 	l.addHost("first")

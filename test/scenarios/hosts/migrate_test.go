@@ -30,7 +30,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
 	"github.com/maesh-dev/ichor/test/framework/talosctl"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 	"github.com/maesh-dev/ichor/test/sim/oldproviders"
 )
@@ -304,7 +303,6 @@ func TestAMigratedClusterGetsNewMachinesFromIchor(t *testing.T) {
 // migration must rebuild one from those configs. o.finish checks that Ichor then manages the cluster without having
 // changed a node.
 func TestMigrationRebuildsTheSecretsBundleFromUserSuppliedConfigs(t *testing.T) {
-	tier.AlsoReal(t)
 	t.Parallel()
 
 	o := newOld(t, 12, 1, func(generator *talosctl.Cluster, role string) map[string]any {

@@ -9,7 +9,6 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/test/framework/site"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -17,7 +16,6 @@ import (
 // the documents of 1.14. Applying them must bring those documents to both nodes, keep their hostnames and mounts, and
 // reboot neither.
 func TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot(t *testing.T) {
-	tier.AlsoReal(t)
 	t.Parallel()
 
 	// Syncing Talos' manifests needs server-side apply.

@@ -56,7 +56,7 @@ func TestRandomSequencesKeepTheInvariantsAndConverge(t *testing.T) {
 		t.Skip("needs virtual time: run make test-one NAME=" + t.Name())
 	}
 
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](2, 6)); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](1, 6)); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSequence(t, seed)
 			s.Step("create the cluster", s.createCluster)

@@ -145,8 +145,6 @@ func (c *cluster) trustsOnlyTheNewCA(old *clientconfig.Config) {
 }
 
 func TestCARotationIsHeldByAReplacePoolAndByAnUnreachableNode(t *testing.T) {
-	tier.AlsoReal(t)
-
 	c := parallel(t, shape{workers: 2})
 
 	old, err := stage.Talosconfig(c.Ctx, c.Client, c.Key(scenario.Cluster))

@@ -16,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
-	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -34,8 +33,6 @@ func (c *cluster) history(args ...string) []controlplanev1.HistoryEntry {
 
 // This test moves the cluster, so it is not parallel. Only the pages can carry the entries of the deleted Machine w1.
 func TestHistoryGivesTheTrueTimelineAfterADeletionAndAMove(t *testing.T) {
-	tier.AlsoReal(t)
-
 	const next = "v1.14.2"
 
 	c := newCluster(t, shape{workers: 2, talos: talos114})

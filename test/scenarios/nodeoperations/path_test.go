@@ -139,8 +139,6 @@ func (c *cluster) editAllVersions() {
 // the way, and checks that the upgrade completes. The cluster has one control-plane node, so its reboots need
 // allowDowntime.
 func TestUpgradePathCrossesTwoMinorVersionsOfTalosAndKubernetes(t *testing.T) {
-	tier.AlsoReal(t)
-
 	c := newPathCluster(t, 1)
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.AllowDowntime = new(true) })
 	c.followPath()

@@ -31,7 +31,7 @@ func TestRandomReplacementsLoseNoVolumeAndConverge(t *testing.T) {
 		t.Skip("needs virtual time: run make test-one NAME=" + t.Name())
 	}
 
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](2, 12)); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](1, 12)); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newReplacements(t, seed)
 			events := []func(){

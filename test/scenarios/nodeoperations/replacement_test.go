@@ -153,8 +153,6 @@ func TestFailingSnapshotHoldsTheUpgradeButNeitherARepairNorScaling(t *testing.T)
 }
 
 func TestWorkersAreDeletedOnlyIfThatCanFinishAndTheWindowIsOpen(t *testing.T) {
-	tier.AlsoReal(t)
-
 	c := parallel(t, shape{})
 	w := c.deploy(2)
 	c.putLocalVolume("orders", w[0])

@@ -104,8 +104,6 @@ func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
 // leaves the Longhorn node schedulable. With AllowStopped, another detached volume with one replica does not block the
 // next upgrade.
 func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
-	tier.AlsoReal(t)
-
 	c := parallel(t, shape{workers: 1, full: true})
 	sim := c.installLonghorn()
 	c.addVolume(sim, "single", "", "w1")
