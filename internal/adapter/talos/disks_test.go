@@ -208,6 +208,9 @@ func TestWhatAFailedResetLeavesCanBeSeenAndWiped(t *testing.T) {
 	w.Expect(host.DiskDetails["/dev/vda"].Table).To(ContainElement(And(HaveField("Device", "vda4"), HaveField("Label", "EPHEMERAL"))))
 	w.Expect(selectedDisks(config, host)).To(And(HaveField("Installed", true), HaveField("Volumes", HavePrefix("u-a reuses its partition, with the data in it"))))
 
+	array := string(config) + "\n---\n{apiVersion: v1alpha1, kind: RAIDArrayConfig, name: data, provisioning: {volumeSelector: {match: 'volume.partition_label == \"u-a\"'}}}"
+	w.Expect(selectedDisks([]byte(array), host).Volumes).To(ContainSubstring("array data selects, and MAY OVERWRITE, the data in partition vdd1 of /dev/vdd"))
+
 	devices := []string{"vda4", "vdd"}
 	w.Expect(talos.WipeInMaintenance(w.ctx, n.Address(), host.Boot, devices)).To(MatchError(ContainSubstring(`"vda4" is mounted or in use`)))
 

@@ -12,6 +12,8 @@ import (
 	"github.com/cosi-project/runtime/pkg/state"
 	"github.com/siderolabs/protoenc"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
+	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
+	"github.com/siderolabs/talos/pkg/machinery/proto"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	"github.com/siderolabs/talos/pkg/machinery/resources/hardware"
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
@@ -147,8 +149,12 @@ func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volum
 			offset := cmp.Or(spec.Offset, next)
 			next = (offset + spec.Size + alignment - 1) / alignment * alignment
 
+			variable := &blockapi.DiscoveredVolumeSpec{}
+			_ = proto.ResourceSpecToProto(volume, variable) // It was decoded from that message.
+
 			table = append(table, volumes.Partition{
 				Device: reportable(volume.Metadata().ID()), Label: reportable(spec.PartitionLabel), Format: reportable(spec.Name), Offset: offset, Size: spec.Size,
+				Spec: &blockapi.DiskSpec{}, Volume: variable,
 			})
 		}
 	}

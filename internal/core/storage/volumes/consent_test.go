@@ -3,6 +3,7 @@
 package volumes_test
 
 import (
+	"fmt"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -75,6 +76,48 @@ func TestPlacementsThatNeedConsent(t *testing.T) {
 
 			reason, _ = volumes.ConsentFor(placements).Missing("w1", consents.Record{{Kind: consents.OverwriteDisks, Subjects: []string{"/dev/sda", "/dev/sdb", "/dev/rbd0"}}})
 			g.Expect(reason).To(BeEmpty(), "with a consent given ahead of time")
+		})
+	}
+}
+
+// The selector of an array or a volume group also matches partitions, for which the variable disk is empty.
+func TestPartitionsWithDataNeedConsentToBecomeMembers(t *testing.T) {
+	const (
+		running = "version: v1alpha1\nmachine: {type: worker}\n"
+		group   = "---\napiVersion: v1alpha1\nname: data\nkind: %s\nprovisioning: {volumeSelector: {match: '%s'}}\n"
+
+		array, lvm = "RAIDArrayConfig", "LVMVolumeGroupConfig"
+		notUSB     = `disk.transport != "usb"`
+	)
+
+	for name, test := range map[string]struct {
+		kind, selector, label, format string
+		system, needed                bool
+	}{
+		"a file system in an array":       {kind: array, selector: notUSB, format: "xfs", needed: true},
+		"a file system in a volume group": {kind: lvm, selector: `volume.partition_label == "old"`, label: "old", format: "ext4", needed: true},
+		"an encrypted user volume":        {kind: array, selector: `volume_id == "u-data"`, label: "u-data", format: "luks", needed: true},
+		"a foreign encrypted partition":   {kind: array, selector: notUSB, format: "luks"},
+		"an empty raw volume":             {kind: lvm, selector: `volume_id == "r-lvm"`, label: "r-lvm"},
+		"an array's own member":           {kind: array, selector: notUSB, format: "linux_raid_member"},
+		"a selector of whole disks":       {kind: array, selector: `disk.transport == "sata"`, format: "xfs"},
+		"the system disk in an array":     {kind: array, selector: notUSB, label: "EPHEMERAL", format: "xfs", system: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := disk("/dev/sda", "sata", "gpt", volumes.Partition{
+				Device: "sda1", Label: test.label, Format: test.format, Size: 1e9,
+				Spec: &blockapi.DiskSpec{}, Volume: &blockapi.DiscoveredVolumeSpec{PartitionLabel: test.label, Name: test.format},
+			})
+			d.System = test.system
+
+			desired := running + fmt.Sprintf(group, test.kind, test.selector)
+			placements := volumes.ForChange([]byte(running), []byte(desired), nil, func() []volumes.Disk { return []volumes.Disk{d} })
+
+			if _, message := volumes.ConsentFor(placements).Missing("w1", nil); test.needed {
+				NewWithT(t).Expect(message).To(ContainSubstring("MAY OVERWRITE, the data in partition sda1 of /dev/sda"))
+			} else {
+				NewWithT(t).Expect(message).To(BeEmpty())
+			}
 		})
 	}
 }

@@ -44,6 +44,9 @@ type Partition struct {
 
 	Offset, Size uint64
 
+	// Spec and Volume are the values of the variables disk and volume in a selector. They are nil unless Talos has found it.
+	Spec, Volume any
+
 	// predicted is true if Talos has yet to create it.
 	predicted bool
 }
@@ -72,11 +75,25 @@ func (d Disk) matchesWhole(selector cel.Expression) (bool, error) {
 
 // matchesMember evaluates the selector of an array or a volume group.
 func (d Disk) matchesMember(selector cel.Expression) bool {
+	return d.matchesDevice(selector, d.Spec, d.Volume, "")
+}
+
+// matchesPartition evaluates that selector for one of the disk's partitions. Source: Talos, BuildMatchContexts.
+func (d Disk) matchesPartition(p Partition, selector cel.Expression) bool {
+	id := ""
+	if IsData(p.Label) {
+		id = p.Label
+	}
+
+	return d.matchesDevice(selector, p.Spec, p.Volume, id)
+}
+
+func (d Disk) matchesDevice(selector cel.Expression, disk, volume any, id string) bool {
 	if selector.IsZero() || d.ReadOnly {
 		return false
 	}
 
-	variables := map[string]any{"disk": d.Spec, "system_disk": d.System, "volume": d.Volume, "volume_id": ""}
+	variables := map[string]any{"disk": disk, "system_disk": d.System, "volume": volume, "volume_id": id}
 	matches, err := selector.EvalBool(celenv.MemberVolumeLocator(), variables)
 
 	return matches && err == nil
