@@ -59,7 +59,8 @@ type kubernetesRotation struct {
 // off at random points of each phase. Even seeds use the v1alpha1 config, and odd ones the documents of Talos 1.14.
 // This test replaces the manager that all tests share, so it is not parallel.
 func TestKubernetesCARotationLocksNothingOutDespiteKillsAndOutages(t *testing.T) {
-	for i := range cmp.Or(*seeds, tier.Pick[uint64](2, 8)) {
+	// CI has seed 0, and Talos 1.14 in TestKubernetesCARotationSurvivesMovesAndTheRestoreOfAnOlderSnapshot.
+	for i := range cmp.Or(*seeds, tier.Pick[uint64](1, 8)) {
 		seed := *firstSeed + i
 
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
@@ -94,6 +95,8 @@ func (c *cluster) recoversFromManifest() {
 // config. Whether that comes from an edited manifest or a new one, Ichor must take the change back, so that all Nodes
 // are ready again (recoversFromManifest).
 func TestManifestThatMakesNodesNotReadyIsTakenBack(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestHarmfulManifestIsRestored and TestTakeBackFromThreeNodesRemovesTheNewWorkloadAndRestoresTheOverwrittenObject.
+
 	c := parallel(t, shape{controlPlanes: 3, workers: 1, talos: talos114})
 	c.runCNI(c.all())
 

@@ -54,6 +54,10 @@ func TestDiffPredictsWhatTheControllersDoAfterRandomEdits(t *testing.T) {
 
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, tier.Pick[uint64](2, 8)); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			if seed == 0 {
+				tier.OnlyLong(t) // CI has seed 1, and the plain template in TestDiffPredictsRollouts.
+			}
+
 			s := suite.New(t)
 			s.Watch.Allow(4) // Cluster API does not make workers wait for the control plane.
 

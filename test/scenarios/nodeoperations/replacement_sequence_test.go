@@ -27,6 +27,10 @@ import (
 // Each sequence mixes what makes Cluster API and the control plane replace Machines with what holds that. One worker and
 // one control-plane node have a local volume. A seed fixes the events, but not how goroutines interleave.
 func TestRandomReplacementsLoseNoVolumeAndConverge(t *testing.T) {
+	// CI has TestWorkersAreDeletedOnlyIfThatCanFinishAndTheWindowIsOpen, the other tests of replacement_test.go,
+	// and TestLocalVolumesWarnAndThenHoldDeletionsUntilTheirLossIsAccepted.
+	tier.OnlyLong(t)
+
 	if !tier.Virtual {
 		t.Skip("needs virtual time: run make test-one NAME=" + t.Name())
 	}
