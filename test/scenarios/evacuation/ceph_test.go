@@ -13,6 +13,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
+	"github.com/maesh-dev/ichor/test/framework/tier"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
@@ -58,6 +59,10 @@ func TestDestroyedCephNodeIsReplacedWithoutTheUser(t *testing.T) {
 		"worker": {controlPlanes: 1, workers: 3}, "control plane": {controlPlanes: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if size.workers == 0 {
+				tier.OnlyLong(t) // CI has the worker, TestDeadControlPlaneNodeKeepsItsDisksButNotItsPlaceInEtcd and TestDeletedAndDeadMachinesAreReplaced.
+			}
+
 			e := newEnv(t)
 			lost := e.withCeph(size.controlPlanes, size.workers)[0]
 

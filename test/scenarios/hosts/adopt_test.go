@@ -175,6 +175,8 @@ func (r *running) upgrade(version string) {
 // and applying them (takeOver) must leave every node unchanged with no work pending. Ichor must then be able to upgrade
 // it.
 func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestOneVersionEditUpgradesAllAdoptedNodes, TestGeneratedClustersAreAdoptedWithoutFlags and TestLegacyUpgradeKeepsQuorum.
+
 	shapes := []struct {
 		from, to                      string
 		minor, controlPlanes, workers int

@@ -52,6 +52,8 @@ const kubeletPull = 10 * time.Second
 //
 // A seed fixes the layout and the events. It does not fix how goroutines interleave, so a failure may take a few runs to recur.
 func TestRandomSequencesKeepTheInvariantsAndConverge(t *testing.T) {
+	tier.OnlyLong(t) // CI has TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts, and the random sequences of the stories.
+
 	if !tier.Virtual {
 		t.Skip("needs virtual time: run make test-one NAME=" + t.Name())
 	}
