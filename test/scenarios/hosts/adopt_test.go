@@ -175,8 +175,6 @@ func (r *running) upgrade(version string) {
 // and applying them (takeOver) must leave every node unchanged with no work pending. Ichor must then be able to upgrade
 // it.
 func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
-	tier.OnlyLong(t) // CI has TestOneVersionEditUpgradesAllAdoptedNodes, TestGeneratedClustersAreAdoptedWithoutFlags and TestLegacyUpgradeKeepsQuorum.
-
 	shapes := []struct {
 		from, to                      string
 		minor, controlPlanes, workers int
@@ -186,8 +184,9 @@ func TestAdoptedClustersHaveNoPendingChangesAndCanBeUpgraded(t *testing.T) {
 		{from: "v1.13.9", to: nextTalos, minor: 13, controlPlanes: 3, workers: 5},
 	}
 
-	// For Talos 1.13, CI has TestOneVersionEditUpgradesAllAdoptedNodes.
-	for _, shape := range tier.Pick(shapes[:2], shapes) {
+	// CI has TestOneVersionEditUpgradesAllAdoptedNodes for Talos 1.13, and
+	// TestAnAdoptedClusterMovesToTheDocumentsWithoutAReboot for 1.14.
+	for _, shape := range tier.Pick(shapes[:1], shapes) {
 		t.Run(shape.from, func(t *testing.T) {
 			t.Parallel()
 

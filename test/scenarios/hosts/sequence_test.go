@@ -32,7 +32,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first random sequence")
-	seeds     = flag.Uint64("seeds", 0, "the number of random sequences (default 2, or 6 in the long tier)")
+	seeds     = flag.Uint64("seeds", 0, "the number of random sequences (default 1, or 6 in the long tier)")
 )
 
 // The chance that a write of a manager is lost, that its reply is lost, and that the manager is killed at either moment.

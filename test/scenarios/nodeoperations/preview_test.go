@@ -30,7 +30,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 0, "the seed of the first series of random edits")
-	seeds     = flag.Uint64("seeds", 0, "the number of series of random edits (default 2, or 8 in the long tier)")
+	seeds     = flag.Uint64("seeds", 0, "the number of random sequences (the default depends on the test and the tier)")
 )
 
 const (
