@@ -15,8 +15,8 @@ MAKEFLAGS += --no-print-directory
 TAGS := kustomize_disable_go_plugin_support,grpcnotrace
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -tags=$(TAGS)
 export CGO_ENABLED := 0
-# Trade memory for CPU time in the compiler, the linker, the linters and the tests.
-demo install lint verify verify-% test test-%: export GOGC ?= 300
+# Trade memory for CPU time in the compiler, the linker and the tests. The linters would then need over 20 GB.
+demo install verify-% test test-%: export GOGC ?= 300
 # Compiles packages and runs nothing. The compiler then collects garbage only near the limit.
 COMPILE := GOGC=off GOMEMLIMIT=1GiB go list -export
 

@@ -112,11 +112,6 @@ test-stories: test-tools
 # Everything below test/ that no other target runs, and the tests with the tag integration.
 test-servers: test-tools
 	$(call run-with-servers,$(call except,./test/...,$(STORIES) $(E2E) $(EXTERNAL) $(SMOKE_SCENARIOS)) $(TAGGED))
-ifdef ICHOR_OLDEST_KUBERNETES
-	$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(TESTFLAGS)
-else
-	@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES"
-endif
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests need Chromium on the PATH"
 
 # Each suite uses one core. They all start at once, so that none runs alone at the end.
@@ -140,6 +135,11 @@ test-release: test-tools
 	$(GO_TEST_E2E) -timeout 90m ./test/e2e/upgrade
 	E2E_INFRA=$(E2E_INFRA) $(GO_TEST_E2E) -timeout 60m ./test/e2e -machines $(E2E_MACHINES)
 	$(MAKE) test-one NAME=TestQuickStart TESTFLAGS='-count=1 -oldest'
+ifdef ICHOR_OLDEST_KUBERNETES
+	$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(TESTFLAGS)
+else
+	@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES"
+endif
 
 # The number and duration of the chaos runs, the control planes to create under random faults, and the random sequences.
 SEEDS ?= 5
