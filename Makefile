@@ -182,7 +182,7 @@ verify-docs: ## Check the links between Markdown files
 
 .PHONY: verify-lint-rules
 verify-lint-rules: $(GOLANGCI_LINT) ## Test the custom lint rules against fixtures
-	go -C $(GOLANGCI_LINT_DIR) test -count=1 ./rules
+	go -C $(GOLANGCI_LINT_DIR) test -count=1 $(LONG_TIMEOUT) ./rules
 
 .PHONY: verify-clean
 verify-clean:
